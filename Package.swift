@@ -109,7 +109,7 @@ let package = Package(
       }
         + [.embedInCode("Page/page.css")],
       swiftSettings: settings),
-    floor("Results", ["Primitives", "World", "Outcomes", "Reports", grdb]),
+    floor("Results", ["Primitives", "World", "Outcomes", "Reports", "Pages", grdb]),
     // What others have published, and whether it comes out here.
     floor(
       "Yardsticks",
@@ -119,7 +119,7 @@ let package = Package(
         "Results",
       ]),
     // Known defects, planted in copies of the sources.
-    floor("Mutants", ["Primitives"]),
+    floor("Mutants", ["Primitives", "Experiments"]),
     // Floor 5: what other packages import
     .target(name: "CCommit", cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
     floor(
@@ -145,7 +145,7 @@ let package = Package(
       dependencies: [
         "Faultline", "Primitives", "Node", "Raft", "Kernel", "World", "KeyValue", "Scenarios", "RaftKVProgram",
         "MeshProgram",
-        "ScenarioLanguage", "Experiments",
+        "ScenarioLanguage", "Experiments", arguments,
       ],
       // Compiled by the benchmark itself, when it runs.
       exclude: ["Reference"],
@@ -198,7 +198,7 @@ let package = Package(
     tests(
       "YardsticksTests",
       ["Primitives", "Language", "Scenarios", "RaftKVProgram", "ScenarioLanguage", "Experiments", "Yardsticks"]),
-    tests("ResultsTests", ["Primitives", "World", "Outcomes", "Reports", "Results", grdb]),
+    tests("ResultsTests", ["Primitives", "World", "Outcomes", "Reports", "Pages", "Results", grdb]),
   ] + programs + [hosted],
   swiftLanguageModes: [.v6]
 )

@@ -11,9 +11,7 @@ struct Outlook {
 
   /// Whether the reading describes the present state. A reading that is not fresh counts as missing: it neither
   /// confirms nor excludes a fault.
-  func isFresh(_ reading: Reading) -> Bool {
-    reading.series.metric == .liveness || at - reading.at < staleAfter
-  }
+  func isFresh(_ reading: Reading) -> Bool { reading.series.metric == .liveness || at - reading.at < staleAfter }
 }
 
 /// The Analyze phase: finds out which series are symptoms, and which causes explain them.

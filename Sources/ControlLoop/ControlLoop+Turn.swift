@@ -256,9 +256,7 @@ extension ControlLoop {
   }
 
   /// The index of the incident; nil if it is not in the state `open`. The planner's decision is ignored in that case.
-  private func openIncident(_ id: Incident.ID) -> Int? {
-    incidents.firstIndex { $0.id == id && $0.state == .open }
-  }
+  private func openIncident(_ id: Incident.ID) -> Int? { incidents.firstIndex { $0.id == id && $0.state == .open } }
 
   // MARK: Mode and timer
 

@@ -103,9 +103,7 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     quietClosings += 1
     guard quietClosings >= 20 else { return }
     quietClosings = 0
-    for metric in Metric.allCases where metric.hasThreshold {
-      learn(metric, thresholds[metric] + 20_000, &orders)
-    }
+    for metric in Metric.allCases where metric.hasThreshold { learn(metric, thresholds[metric] + 20_000, &orders) }
   }
 
   private mutating func learn(_ metric: Metric, _ share: Int64, _ orders: inout Outbox<Order>) {

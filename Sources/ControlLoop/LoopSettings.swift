@@ -102,9 +102,7 @@ public struct LoopSettings: Hashable, Sendable {
   }
 
   /// The age at which a sample counts as missing.
-  public func staleAfter(_ mode: Mode) -> Nanoseconds {
-    max(interval(mode) * Int64(staleIntervals), staleFloor)
-  }
+  public func staleAfter(_ mode: Mode) -> Nanoseconds { max(interval(mode) * Int64(staleIntervals), staleFloor) }
 
   /// The highest value that is not a symptom; nil if the metric has no limit, or if there are too few samples to derive
   /// one.

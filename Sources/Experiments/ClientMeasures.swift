@@ -11,12 +11,6 @@ package struct ClientMeasures {
   let recording: Recording
   let end: Instant
 
-  package init(scenario: Scenario, recording: Recording, end: Instant) {
-    self.scenario = scenario
-    self.recording = recording
-    self.end = end
-  }
-
   /// When the last fault ended, or when the core was healed. The start of the run if there was no fault; nil if a fault
   /// is still active.
   var lastHeal: Instant? {

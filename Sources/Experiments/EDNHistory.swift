@@ -27,10 +27,9 @@ package struct EDNHistory: HistoryRecords {
   /// Parses a value that a user typed: EDN or JSON, or otherwise plain text. Returns nil for invalid text that begins
   /// like a collection or a quoted string.
   package static func value(_ text: String) -> HistoryDatum? {
-    if text == "null" { return HistoryDatum.none }
     return Array(text.utf8).withUnsafeBufferPointer { bytes in
       var scanner = HistoryScanner(file: "", bytes: bytes)
-      guard let value = try? datum(&scanner, 0), (try? blank(&scanner)) != nil, scanner.isAtEnd else {
+      guard let value = try? datum(&scanner), (try? blank(&scanner)) != nil, scanner.isAtEnd else {
         return text.first.map("[({#\"".contains) == true ? nil : .text(text)
       }
       return value
@@ -56,9 +55,7 @@ package struct EDNHistory: HistoryRecords {
       }
       guard !scanner.isAtEnd else {
         if let opening { throw scanner.error("this vector does not end; expected ']'", at: opening) }
-        guard hasRecords else {
-          throw scanner.error("the file is empty; expected a history, a map for each event")
-        }
+        guard hasRecords else { throw scanner.error("the file is empty; expected a history, a map for each event") }
         return nil
       }
       let place = scanner.position
@@ -149,19 +146,22 @@ package struct EDNHistory: HistoryRecords {
     case nil: throw scanner.error("found the end of the file; expected a form")
     case UInt8(ascii: "{"): return .map(try pairs(&scanner, depth))
     case UInt8(ascii: "["): return .datum(.list(try sequence(&scanner, "]", depth)))
-    case UInt8(ascii: "("): return .datum(.list(try sequence(&scanner, ")", depth)))
     case UInt8(ascii: "\""): return .datum(.text(try scanner.string()))
-    case UInt8(ascii: "#"): return try dispatch(&scanner, depth)
     case let digit? where isNumeric(digit): return .datum(try number(&scanner))
-    case UInt8(ascii: ":"):
+    case UInt8(ascii: "(") where !scanner.isJSON: return .datum(.list(try sequence(&scanner, ")", depth)))
+    case UInt8(ascii: "#") where !scanner.isJSON: return try dispatch(&scanner, depth)
+    case UInt8(ascii: ":") where !scanner.isJSON:
       scanner.position += 1
       return .datum(.text(try symbol(&scanner)))
     default:
+      let place = scanner.position
       switch try symbol(&scanner) {
-      case "nil": return .datum(.none)
+      case "nil", "null": return .datum(.none)
       case "true": return .datum(.truth(true))
       case "false": return .datum(.truth(false))
-      case let name: return .datum(.text(name))
+      case let name:
+        guard scanner.isJSON else { return .datum(.text(name)) }
+        throw scanner.error("found '\(name)'; expected a text, a number, a list, true, false or null", at: place)
       }
     }
   }
@@ -217,6 +217,7 @@ package struct EDNHistory: HistoryRecords {
       guard byte != UInt8(ascii: "}") else { break }
       let key = try datum(&scanner, depth + 1).text
       try blank(&scanner, depth: depth)
+      if scanner.isJSON { try scanner.take(UInt8(ascii: ":")) }
       guard scanner.byte != UInt8(ascii: "}") else {
         throw scanner.error("found '}' after '\(key)'; expected its value")
       }
@@ -226,8 +227,8 @@ package struct EDNHistory: HistoryRecords {
     return pairs
   }
 
-  /// Reads a form as a value. A map becomes the set of its key-value pairs.
-  private static func datum(_ scanner: inout HistoryScanner, _ depth: Int) throws(HistoryError) -> HistoryDatum {
+  /// Reads a form, or a JSON value. A map becomes the set of its key-value pairs.
+  static func datum(_ scanner: inout HistoryScanner, _ depth: Int = 0) throws(HistoryError) -> HistoryDatum {
     switch try form(&scanner, depth: depth) {
     case .datum(let datum): datum
     case .map(let pairs): .set(pairs.map { .list([.text($0.0), $0.1]) })

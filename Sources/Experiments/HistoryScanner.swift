@@ -15,13 +15,15 @@ package struct HistoryError: Error, Hashable, Sendable, CustomStringConvertible 
 struct HistoryScanner {
   let file: String
   let bytes: UnsafeBufferPointer<UInt8>
+  /// Whether values are JSON, and not EDN.
+  let isJSON: Bool
   var position = 0
   /// The line number at `place`, up to which newlines have been counted.
   private var line = (number: 1, place: 0)
 
   /// Skips a byte order mark.
-  init(file: String, bytes: UnsafeBufferPointer<UInt8>) {
-    self.file = file
+  init(file: String, bytes: UnsafeBufferPointer<UInt8>, isJSON: Bool = false) {
+    (self.file, self.isJSON) = (file, isJSON)
     self.bytes = bytes
     if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { position = 3 }
   }
@@ -64,9 +66,7 @@ struct HistoryScanner {
   }
 
   mutating func take(_ expected: UInt8) throws(HistoryError) {
-    guard byte == expected else {
-      throw error("found \(found); expected '\(Character(UnicodeScalar(expected)))'")
-    }
+    guard byte == expected else { throw error("found \(found); expected '\(Character(UnicodeScalar(expected)))'") }
     position += 1
   }
 

@@ -20,7 +20,7 @@ package struct JSONHistory: HistoryRecords {
     _ bytes: UnsafeBufferPointer<UInt8>, file: String, model: Linearizability.Model,
     initial: HistoryDatum = .none, progress: (Int) -> Void = { _ in }
   ) throws(HistoryError) -> ClientHistory {
-    let records = JSONHistory(scanner: HistoryScanner(file: file, bytes: bytes))
+    let records = JSONHistory(scanner: HistoryScanner(file: file, bytes: bytes, isJSON: true))
     return try HistoryAssembly.history(of: records, model, initial: initial, progress: progress)
   }
 
@@ -29,9 +29,7 @@ package struct JSONHistory: HistoryRecords {
   mutating func next() throws(HistoryError) -> HistoryRecord? {
     scanner.skip { $0 == 0x20 || $0 == 0x0A || $0 == 0x0D || $0 == 0x09 }
     guard !scanner.isAtEnd else {
-      guard hasRecords else {
-        throw scanner.error("the file is empty; expected a history, a JSON object a line")
-      }
+      guard hasRecords else { throw scanner.error("the file is empty; expected a history, a JSON object a line") }
       return nil
     }
     hasRecords = true
@@ -66,20 +64,20 @@ package struct JSONHistory: HistoryRecords {
         record.kind = try kind()
         hasKind = true
       case .process:
-        record.process = try Self.datum(&scanner, depth: 0).text
+        record.process = try EDNHistory.datum(&scanner).text
         hasProcess = true
       case .op, .f:
-        record.function = try Self.datum(&scanner, depth: 0).text
+        record.function = try EDNHistory.datum(&scanner).text
         hasFunction = true
       case .time_ns, .time: record.time = try integer(keyPlace)
       case .operation: record.number = UInt64(bitPattern: try integer(keyPlace))
       case .index: record.index = UInt64(bitPattern: try integer(keyPlace))
-      case .key: record.key = try Self.datum(&scanner, depth: 0)
-      case .value: record.value = try Self.datum(&scanner, depth: 0)
-      case .expected: record.expected = try Self.datum(&scanner, depth: 0)
-      case .result: record.result = try Self.datum(&scanner, depth: 0).text
-      case .consistency: record.consistency = try Self.datum(&scanner, depth: 0).text
-      case nil: _ = try Self.datum(&scanner, depth: 0)
+      case .key: record.key = try EDNHistory.datum(&scanner)
+      case .value: record.value = try EDNHistory.datum(&scanner)
+      case .expected: record.expected = try EDNHistory.datum(&scanner)
+      case .result: record.result = try EDNHistory.datum(&scanner).text
+      case .consistency: record.consistency = try EDNHistory.datum(&scanner).text
+      case nil: _ = try EDNHistory.datum(&scanner)
       }
       Self.blank(&scanner)
       guard scanner.byte != UInt8(ascii: "}") else { break }
@@ -120,7 +118,7 @@ package struct JSONHistory: HistoryRecords {
     let place = scanner.position
     var number = scanner.take(among: Self.kinds)
     if number == nil {
-      let value = try Self.datum(&scanner, depth: 0)
+      let value = try EDNHistory.datum(&scanner)
       number = Self.kinds.firstIndex { value == .text("\($0)") }
       guard number != nil else {
         throw scanner.error("found the type \(value.text); expected invoke, ok, fail or info", at: place)
@@ -136,7 +134,7 @@ package struct JSONHistory: HistoryRecords {
 
   private mutating func integer(_ keyPlace: Int) throws(HistoryError) -> Int64 {
     let place = scanner.position
-    let value = try Self.datum(&scanner, depth: 0)
+    let value = try EDNHistory.datum(&scanner)
     guard case .integer(let integer) = value, integer >= 0 else {
       throw scanner.error(
         "\(key(at: keyPlace)): found \(value.text); expected a whole number from 0", at: place)
@@ -144,62 +142,5 @@ package struct JSONHistory: HistoryRecords {
     return integer
   }
 
-  private static func blank(_ scanner: inout HistoryScanner) {
-    scanner.skip { $0 == 0x20 || $0 == 0x09 }
-  }
-
-  private static func datum(_ scanner: inout HistoryScanner, depth: Int) throws(HistoryError) -> HistoryDatum {
-    guard depth < HistoryScanner.deepest else {
-      throw scanner.error("found more than \(HistoryScanner.deepest) brackets in one another; expected fewer")
-    }
-    switch scanner.byte {
-    case UInt8(ascii: "\""): return .text(try scanner.string())
-    case let digit? where (48...57).contains(digit) || digit == UInt8(ascii: "-"): return try scanner.number()
-    case UInt8(ascii: "["):
-      scanner.position += 1
-      var elements: [HistoryDatum] = []
-      blank(&scanner)
-      while scanner.byte != UInt8(ascii: "]") {
-        elements.append(try datum(&scanner, depth: depth + 1))
-        blank(&scanner)
-        guard scanner.byte != UInt8(ascii: "]") else { break }
-        try scanner.take(UInt8(ascii: ","))
-        blank(&scanner)
-      }
-      scanner.position += 1
-      return .list(elements)
-    case UInt8(ascii: "{"): return try object(&scanner, depth)
-    default:
-      let place = scanner.position
-      let range = scanner.word { (97...122).contains($0) }
-      switch try scanner.text(range) {
-      case "null": return .none
-      case "true": return .truth(true)
-      case "false": return .truth(false)
-      default:
-        scanner.position = place
-        throw scanner.error("found \(scanner.found); expected a text, a number, a list, true, false or null")
-      }
-    }
-  }
-
-  /// Reads an object as the set of its key-value pairs.
-  private static func object(_ scanner: inout HistoryScanner, _ depth: Int) throws(HistoryError) -> HistoryDatum {
-    scanner.position += 1
-    var pairs: [HistoryDatum] = []
-    blank(&scanner)
-    while scanner.byte != UInt8(ascii: "}") {
-      let key = HistoryDatum.text(try scanner.string())
-      blank(&scanner)
-      try scanner.take(UInt8(ascii: ":"))
-      blank(&scanner)
-      pairs.append(.list([key, try datum(&scanner, depth: depth + 1)]))
-      blank(&scanner)
-      guard scanner.byte != UInt8(ascii: "}") else { break }
-      try scanner.take(UInt8(ascii: ","))
-      blank(&scanner)
-    }
-    scanner.position += 1
-    return .set(pairs)
-  }
+  private static func blank(_ scanner: inout HistoryScanner) { scanner.skip { $0 == 0x20 || $0 == 0x09 } }
 }

@@ -29,9 +29,7 @@ extension Run {
       guard simulation.run(until: heal, while: goesOn) != nil else { return .interrupted }
       for look in 1...Self.looks {
         let moment = deadline - (deadline - heal) / Self.looks * (Self.looks - look)
-        guard simulation.run(until: moment, while: goesOn) != nil else {
-          return .interrupted
-        }
+        guard simulation.run(until: moment, while: goesOn) != nil else { return .interrupted }
         hadQuorum = hadQuorum || QuorumLoss(simulation, scenario).hasQuorum
       }
       return .read(hadQuorum ? J.stall(in: simulation, scenario) : QuorumLoss(simulation, scenario).stall)

@@ -52,9 +52,7 @@ package struct Run: Sendable {
     /// The digest of everything up to now.
     package let digest: Digest
 
-    init(_ checkpoint: Checkpoint) {
-      (now, events, digest) = (checkpoint.at, checkpoint.events, checkpoint.digest)
-    }
+    init(_ checkpoint: Checkpoint) { (now, events, digest) = (checkpoint.at, checkpoint.events, checkpoint.digest) }
   }
 
   /// The caller stopped the run.
@@ -131,9 +129,7 @@ package struct Run: Sendable {
       + (scenario.operationWindow == nil ? [] : clients.clientFigures())
     figures.append(Figures(.messagesSent, [Double(recording.messages.sent)]))
     figures.append(Figures(.bytesSent, [Double(recording.messages.bytesSent)]))
-    if clients.hadFaults {
-      figures.append(clients.agreement(on: owed, of: live))
-    }
+    if clients.hadFaults { figures.append(clients.agreement(on: owed, of: live)) }
     let healing = checker.healing(in: scenario, recording, until: simulation.now)
     figures += healing?.figures ?? []
     let model = scenario.historyModel

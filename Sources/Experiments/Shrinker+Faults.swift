@@ -6,9 +6,7 @@ import World
 extension Shrinker {
   /// Replaces the scenario's faults by their individual occurrences, with the times and hosts of the run. After that,
   /// one occurrence can be removed without moving the others.
-  mutating func resolveFaults() {
-    _ = take([best.withResolvedFaults], "faults resolved")
-  }
+  mutating func resolveFaults() { _ = take([best.withResolvedFaults], "faults resolved") }
 
   /// Lets the run begin shortly before its last faults. Without everything before them the random choices differ, so
   /// other seeds are tried too.

@@ -22,17 +22,6 @@ package struct Tape: Hashable, Sendable {
   package let fingerprint: String
   package let checkpoints: [Checkpoint]
   package let end: Checkpoint
-
-  package init(
-    version: String, scenario: String, seed: UInt64, fingerprint: String, checkpoints: [Checkpoint], end: Checkpoint
-  ) {
-    self.version = version
-    self.scenario = scenario
-    self.seed = seed
-    self.fingerprint = fingerprint
-    self.checkpoints = checkpoints
-    self.end = end
-  }
 }
 
 /// Keeps at most `most` checkpoints. Their distance grows with the run, so that the tape stays small.

@@ -8,12 +8,6 @@ package struct WorkerOrder: Codable, Sendable {
   package var scenario: String?
   package var seeds: [UInt64]
 
-  package init(point: Int, scenario: String?, seeds: [UInt64]) {
-    self.point = point
-    self.scenario = scenario
-    self.seeds = seeds
-  }
-
   package var line: [UInt8] {
     let encoder = JSONEncoder()
     encoder.outputFormatting = .withoutEscapingSlashes

@@ -43,7 +43,7 @@ package struct WorkerPool {
 
   /// A worker and the jobs that it has been given, in order.
   private struct Lane {
-    var process: WorkerProcess
+    var process: ChildProcess
     var jobs: ArraySlice<SweepJob> = []
     var knows: Set<Int> = []
     /// When the worker began the first of these jobs, as far as the pool knows.
@@ -78,7 +78,7 @@ package struct WorkerPool {
       return job
     }
     var lanes: [Lane] = []
-    defer { for lane in lanes { lane.process.kill() } }
+    defer { for lane in lanes { lane.process.end() } }
     var barren = 0
     while true {
       while lanes.count < workers, let job = following() {
@@ -87,7 +87,7 @@ package struct WorkerPool {
       }
       for index in lanes.indices { supply(&lanes[index], following) }
       lanes.removeAll { lane in
-        if lane.jobs.isEmpty { lane.process.kill() }
+        if lane.jobs.isEmpty { lane.process.end() }
         return lane.jobs.isEmpty
       }
       if lanes.isEmpty { return true }
@@ -114,9 +114,12 @@ package struct WorkerPool {
 
   private func start() throws -> Lane {
     do {
-      return Lane(process: try WorkerProcess(executable, arguments), since: ContinuousClock().now)
+      // A backtrace takes seconds, and the same seed reproduces the crash at any time.
+      let process = try ChildProcess(
+        [executable] + arguments, errors: .kept, environment: ["SWIFT_BACKTRACE": "enable=no"])
+      return Lane(process: process, since: ContinuousClock().now)
     } catch {
-      throw WorkerError(description: "cannot start a worker process: \(error.reason)")
+      throw WorkerError(description: "cannot start a worker process: \(error)")
     }
   }
 
@@ -172,26 +175,25 @@ package struct WorkerPool {
   /// result is nil if the worker is still running.
   private func ended(_ lane: inout Lane) -> (SweepJob?, Outcome)? {
     if ContinuousClock().now - lane.since > timeout, !lane.jobs.isEmpty {
-      lane.process.kill()
+      lane.process.end()
       return (lane.jobs.popFirst(), .hung)
     }
     guard lane.process.outputEnded else { return nil }
     // The output closes shortly before the process ends.
-    var ending = lane.process.ending()
+    var ending = lane.process.currentEnding()
     for _ in 0..<2_000 where ending == nil {
       usleep(1_000)
-      ending = lane.process.ending()
+      ending = lane.process.currentEnding()
     }
-    if ending == nil { lane.process.kill() }
-    lane.process.readErrors()
-    let said = String(decoding: lane.process.said, as: UTF8.self)
-    let reason: String
-    switch ending {
-    case .signal(SIGKILL)?: reason = "killed from outside, as a system does that has no memory left"
-    case .signal(let number)?: reason = "ended by signal \(number) (\(String(cString: strsignal(number))))"
-    case .status(let status)?: reason = "ended with status \(status)"
-    case nil: reason = "closed its output and did not end"
-    }
+    if ending == nil { lane.process.end() }
+    let said = lane.process.said
+    let reason =
+      switch (ending?.status, ending?.signal) {
+      case (let status?, _): "ended with status \(status)"
+      case (nil, SIGKILL?): "killed from outside, as a system does that has no memory left"
+      case (nil, let number?): "ended by signal \(number) (\(String(cString: strsignal(number))))"
+      case (nil, nil): "closed its output and did not end"
+      }
     return (lane.jobs.popFirst(), Self.tellsOfMemory(said) ? .outOfMemory : .crashed(reason: reason, said: said))
   }
 

@@ -76,9 +76,7 @@ package enum DrawnRun {
     _ result: RunResult, _ files: [RunStore.File], while goesOn: @escaping () -> Bool
   ) throws -> RunStore.File {
     let run = Run(result.scenario, seed: result.seed, telemetry: .off)
-    guard let (trace, end) = run.trace(progress: { _ in goesOn() }) else {
-      throw Run.Interrupted()
-    }
+    guard let (trace, end) = run.trace(progress: { _ in goesOn() }) else { throw Run.Interrupted() }
     let record = try RunRecord(
       files: { name in
         files.first { $0.name == name }.map { .success($0.bytes) } ?? .failure(.init("the run has left none"))

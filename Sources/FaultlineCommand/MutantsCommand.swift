@@ -81,6 +81,9 @@ struct MutantsCommand: ParsableCommand {
     let own = "\(tree.home)/Tests/Mutants"
     var mutants = try read(folder ?? own)
     let sources = try tree.sources()
+    guard let swift = MutantBuilder.toolchain() else {
+      throw CommandError(.missingTool, "the Swift toolchain was not found: no 'swift' on the PATH")
+    }
     try refuseMisfits(mutants, sources)
     // Patches from other folders may have the same names, so the regressions are used only for the package's own
     // patches.
@@ -92,9 +95,6 @@ struct MutantsCommand: ParsableCommand {
       throw CommandError(.badInput, "found no regression of \(whose); expected one")
     }
     let files = try regressions || build || check ? [] : hunts(tree.home)
-    guard let swift = MutantBuilder.toolchain() else {
-      throw CommandError(.missingTool, "the Swift toolchain was not found: no 'swift' on the PATH")
-    }
     try? FileManager.default.createDirectory(atPath: tree.folder, withIntermediateDirectories: true)
     Interruption.listen()
     if check { return try typeCheck(mutants, sources, tree, swift) }
@@ -175,7 +175,7 @@ struct MutantsCommand: ParsableCommand {
 
   private func refuseMisfits(_ mutants: [Mutant], _ sources: [String: String]) throws {
     try refuse(mutants, .badInput) { mutant in
-      do { _ = try WorkTree.planted(mutant, in: sources) } catch { return "\(error)" }
+      do { _ = try mutant.planted(in: sources) } catch { return "\(error)" }
       return nil
     }
   }

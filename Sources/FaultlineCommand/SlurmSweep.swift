@@ -179,9 +179,7 @@ struct SlurmSweep {
     return true
   }
 
-  private func runs(_ count: Int) -> Int {
-    (1...count).reduce(0) { $0 + (ResultSet.count(in: part($1)) ?? 0) }
-  }
+  private func runs(_ count: Int) -> Int { (1...count).reduce(0) { $0 + (ResultSet.count(in: part($1)) ?? 0) } }
 
   private func isInQueue(_ job: String) throws -> Bool {
     // Slurm forgets a job some minutes after its end, and `squeue` then fails.
@@ -193,23 +191,14 @@ struct SlurmSweep {
 
   /// - Returns: what the tool wrote to standard output.
   private static func tool(_ name: String, _ arguments: [String]) throws -> String {
-    let process = Process()
-    process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-    process.arguments = [name] + arguments
-    let (output, errors) = (Pipe(), Pipe())
-    process.standardOutput = output
-    process.standardError = errors
-    try process.run()
-    let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-    let said = String(decoding: errors.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-    process.waitUntilExit()
-    guard process.terminationStatus != 127 else {
-      throw CommandError(.missingTool, "\(name) was not found; expected Slurm's commands on the PATH")
+    let tool = try ChildProcess(["/usr/bin/env", name] + arguments, errors: .kept)
+    let text = tool.rest()
+    switch tool.wait().status {
+    case 0: return text
+    case 127: throw CommandError(.missingTool, "\(name) was not found; expected Slurm's commands on the PATH")
+    default:
+      throw CommandError(.internalError, "\(name): \(tool.said.trimmingCharacters(in: .whitespacesAndNewlines))")
     }
-    guard process.terminationStatus == 0 else {
-      throw CommandError(.internalError, "\(name): \(said.trimmingCharacters(in: .whitespacesAndNewlines))")
-    }
-    return text
   }
 
   /// `1-3,7`.

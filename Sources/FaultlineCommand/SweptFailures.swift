@@ -4,6 +4,7 @@ import Faultline
 import Foundation
 import Primitives
 import Reports
+import Results
 import ScenarioLanguage
 import Scenarios
 

@@ -52,15 +52,18 @@ enum Twin {
     if let jobs = command.jobs.jobs { arguments += ["--jobs", "\(jobs)"] }
     arguments += command.settings.texts.flatMap { ["--set", $0] } + ["--"] + command.paths
     for _ in 0..<attempts {
-      let twin = try TwinProcess(arguments)
+      let twin = try ChildProcess.twin(arguments)
       // A process with the same hash seeds would prove nothing.
-      guard twin.line() != probe else {
+      guard twin.nextLine() != probe else {
         twin.end()
         continue
       }
       var trails: [Trail] = []
-      while let line = twin.line() { trails.append(Trail(line)) }
-      try twin.finish()
+      while let line = twin.nextLine() { trails.append(Trail(line)) }
+      guard let status = twin.wait().status, status == 0 else {
+        if Interruption.isRequested { throw ExitCode.interrupted }
+        throw CommandError(.internalError, "--twice: the second process failed")
+      }
       return trails
     }
     throw CommandError(.internalError, "--twice: \(attempts) processes had the same hash seeds; expected others")
@@ -85,21 +88,21 @@ enum Twin {
       let arguments =
         ["--seed", "\(run.seed)", "--events-after", "\(start)"] + settings.flatMap { ["--set", $0] }
         + ["--", run.file.path]
-      let pair = (try TwinProcess(arguments), try TwinProcess(arguments))
+      let pair = (try ChildProcess.twin(arguments), try ChildProcess.twin(arguments))
       defer {
         pair.0.end()
         pair.1.end()
       }
-      guard pair.0.line() != pair.1.line() else { continue }
+      guard pair.0.nextLine() != pair.1.nextLine() else { continue }
       // The next line has the digest at the event where the log begins. If it differs, this pair differed earlier, and
       // the next attempt logs the whole run.
-      guard pair.0.line() == pair.1.line() else {
+      guard pair.0.nextLine() == pair.1.nextLine() else {
         start = 0
         continue
       }
       var common: [String] = []
       while true {
-        let (first, second) = (pair.0.line(), pair.1.line())
+        let (first, second) = (pair.0.nextLine(), pair.1.nextLine())
         guard first == second else {
           let end = "the run is over"
           return common.map { "    both  \($0)\n" }.joined()
@@ -114,55 +117,20 @@ enum Twin {
   }
 }
 
-/// A `faultline twin` process, and the lines that it prints.
-private final class TwinProcess {
-  private let process = Process()
-  private let output = Pipe()
-  private var buffer: [UInt8] = []
-  private var position = 0
-
-  init(_ arguments: [String]) throws {
-    process.executableURL = Invocation.executable
-    process.arguments = ["twin"] + arguments
-    var environment = ProcessInfo.processInfo.environment
-    environment["SWIFT_DETERMINISTIC_HASHING"] = nil
-    process.environment = environment
-    process.standardOutput = output
+extension ChildProcess {
+  /// - Parameter arguments: those of `faultline twin`.
+  fileprivate static func twin(_ arguments: [String]) throws -> ChildProcess {
     do {
-      try process.run()
+      return try ChildProcess(
+        [Invocation.executable.path, "twin"] + arguments, environment: ["SWIFT_DETERMINISTIC_HASHING": nil])
     } catch {
       throw CommandError(.internalError, "--twice: cannot start a second process: \(error)")
     }
   }
 
   /// The next line; nil at the end.
-  func line() -> String? {
-    while true {
-      if let end = buffer[position...].firstIndex(of: UInt8(ascii: "\n")) {
-        defer { position = end + 1 }
-        return String(decoding: buffer[position..<end], as: UTF8.self)
-      }
-      buffer.removeFirst(position)
-      position = 0
-      let data = output.fileHandleForReading.availableData
-      guard !data.isEmpty else { return nil }
-      buffer += data
-    }
-  }
-
-  func finish() throws {
-    process.waitUntilExit()
-    guard process.terminationReason == .exit, process.terminationStatus == 0 else {
-      if Interruption.isRequested { throw ExitCode.interrupted }
-      throw CommandError(
-        .internalError, "--twice: the second process ended with status \(process.terminationStatus)")
-    }
-  }
-
-  func end() {
-    process.terminate()
-    try? output.fileHandleForReading.close()
-    process.waitUntilExit()
+  fileprivate func nextLine() -> String? {
+    if case .text(let line) = line() { line } else { nil }
   }
 }
 

@@ -305,9 +305,7 @@ struct LinearizabilityCore {
 
 extension ClientHistory.Operation {
   /// Whether the operation's answer depends on the object's state.
-  var isObservation: Bool {
-    function == .read || function == .cas && (outcome == .ok || outcome == .mismatch)
-  }
+  var isObservation: Bool { function == .read || function == .cas && (outcome == .ok || outcome == .mismatch) }
 
   /// The value that the operation leaves behind, or that a read returned.
   var written: Int32 { function == .delete ? 0 : value }

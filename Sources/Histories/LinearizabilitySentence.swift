@@ -65,9 +65,7 @@ struct LinearizabilitySentence {
         let denied = places.map { history.operations[$0] }.first {
           $0.function == .cas && $0.outcome == .mismatch && $0.value == value
         }
-        if let denied {
-          return "the compare-and-set to \(name) by \(history.client(denied)) had not taken effect"
-        }
+        if let denied { return "the compare-and-set to \(name) by \(history.client(denied)) had not taken effect" }
         let failed = history.operations.first {
           $0.outcome == .fail && $0.key == answer.key && $0.function != .read && $0.written == value
         }

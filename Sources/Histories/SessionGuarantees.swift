@@ -52,9 +52,7 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
       let owed = self == .monotonicReads ? clients[process].read : clients[process].written
       if isChecked(read: isRead), let owed {
         checked = true
-        if owed.index > operation.index {
-          return .violated(sentence(history, place, after: owed.place))
-        }
+        if owed.index > operation.index { return .violated(sentence(history, place, after: owed.place)) }
       }
       clients[process].add(.init(index: operation.index, place: place), isRead: isRead)
     }

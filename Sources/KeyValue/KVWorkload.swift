@@ -38,9 +38,7 @@ public struct KVWorkload: RequestSource, Hashable {
   static let readPurpose = Purpose(131, "workload-read")
 
   /// The weights with which every get uses this mode.
-  public static func reads(_ mode: ReadMode) -> [UInt64] {
-    ReadMode.allCases.map { $0 == mode ? 100_000 : 0 }
-  }
+  public static func reads(_ mode: ReadMode) -> [UInt64] { ReadMode.allCases.map { $0 == mode ? 100_000 : 0 } }
 
   /// - Precondition: `weights` are in the order of `KVOperation.Kind` and add up to 100,000; the last ones may be
   ///   omitted. `reads` has a weight for each read mode, and these add up to 100,000 too. There are 1 to 10⁶ keys.

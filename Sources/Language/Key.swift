@@ -47,7 +47,7 @@ package struct Key<Settings: Sendable>: Sendable {
   private var isWritten: @Sendable (Settings) -> Bool = { _ in true }
   /// Describes the default if it is not a single value.
   private(set) var otherwise: String?
-  private(set) var isRequired = false
+  package private(set) var isRequired = false
   /// The page and section in `docs` with more information.
   private(set) var page: String?
   // Descriptions are only made when they are needed, because the keys of a fault are built for each fault.

@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 
 /// Runs a mutant in one scenario, seed by seed, until `enough` seeds have detected the defect or a limit is reached.
@@ -102,8 +103,7 @@ package struct Hunt: Sendable {
           let summary: Summary
           do { summary = try JSONDecoder().decode(Summary.self, from: Data(line.utf8)) } catch {
             child.end()
-            _ = child.wait()
-            throw MutantError(description: "\(executable): told of no run, but '\(line.prefix(100))'")
+            throw MutantError("\(executable): told of no run, but '\(line.prefix(100))'")
           }
           state.seeds += 1
           if let detection = summary.detection { state.detections.append(detection) }
@@ -116,12 +116,11 @@ package struct Hunt: Sendable {
         }
       }
       let isOver = Self.isOver(state, seeds: limit)
-      if isOver || isSilent || isInterrupted() { child.end() }
-      let ending = child.wait()
+      let ending = isOver || isSilent || isInterrupted() ? child.end() : child.wait()
       state.cpuSeconds += ending.cpuSeconds
       if isOver || isInterrupted() { return }
       if let status = ending.status, [64, 65, 74].contains(status) {
-        throw MutantError(description: "\(scenarioPath): the mutant's program ended with \(status); see \(log)")
+        throw MutantError("\(scenarioPath): the mutant's program ended with \(status); see \(log)")
       }
       if jobs == 1 {
         let detection = Detection(
@@ -135,12 +134,12 @@ package struct Hunt: Sendable {
     }
   }
 
-  private func start(seeds: ClosedRange<UInt64>, jobs: Int) throws -> Child {
-    try Child(
+  private func start(seeds: ClosedRange<UInt64>, jobs: Int) throws -> ChildProcess {
+    try ChildProcess(
       [
         executable, "run", scenarioPath, "--seeds", "\(seeds.lowerBound)..\(seeds.upperBound)", "--format", "json",
         "--quiet", "--artifacts", "none", "--jobs", "\(jobs)",
-      ], errors: log)
+      ], errors: .file(log))
   }
 
   private static func lastWords(_ log: String) -> String {

@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 import Synchronization
 
@@ -73,24 +74,24 @@ package final class MutantBuilder: Sendable {
     let start = ContinuousClock.now
     let log = "\(tree.folder)/\(mutant.id).log"
     do {
-      try tree.settle(on: try WorkTree.planted(mutant, in: sources))
+      try tree.settle(on: try mutant.planted(in: sources))
       try manager.createDirectory(atPath: "\(tree.folder)/bin", withIntermediateDirectories: true)
       // Without the variable CI, because it turns warnings into errors, and a mutant may cause warnings.
       let scratch = "\(tree.folder)/scratch"
-      let child = try Child(
+      let child = try ChildProcess(
         [
           swift, "build", "-c", configuration.rawValue, "--product", "faultline", "-debug-info-format", "none",
           "--package-path", tree.tree, "--scratch-path", scratch,
-        ] + configuration.arguments, errors: log, merged: true, without: "CI")
-      while child.line(within: 3_600, isInterrupted: isInterrupted) == .silence {}
+        ] + configuration.arguments, errors: .output, environment: ["CI": nil])
+      let said = child.rest(isInterrupted: isInterrupted)
       if isInterrupted() {
-        child.interrupt()
+        child.signal(SIGINT)
         _ = child.wait(within: 5)
         return .interrupted
       }
-      let ending = child.wait()
-      guard ending.status == 0 else {
-        return .failed("\(mutant.path): does not build; see \(log)\n\(Self.error(in: log))")
+      guard child.wait().status == 0 else {
+        try Data(said.utf8).write(to: URL(fileURLWithPath: log))
+        return .failed("\(mutant.path): does not build; see \(log)\n\(Self.error(in: said))")
       }
       let partial = executable + ".partial"
       try? manager.removeItem(atPath: partial)
@@ -107,9 +108,8 @@ package final class MutantBuilder: Sendable {
     return .built(executable: executable, seconds: Double((ContinuousClock.now - start) / .milliseconds(1)) / 1_000)
   }
 
-  /// The first error of the compiler, or the end of the log if there is none.
-  private static func error(in log: String) -> String {
-    let text = (try? String(contentsOfFile: log, encoding: .utf8)) ?? ""
+  /// The first error of the compiler, or the end of its output if there is none.
+  static func error(in text: String) -> String {
     let lines = text.split(separator: "\n")
     return lines.first { $0.contains("error:") }.map(String.init) ?? lines.suffix(5).joined(separator: "\n")
   }

@@ -13,21 +13,21 @@ package enum MutantFolder {
     let patches = names.filter { $0.hasSuffix(".patch") && !$0.hasPrefix(".") }.sorted()
     if patches.isEmpty {
       throw Complaints(all: [
-        MutantError(description: "\(folder): found a folder without *.patch in it; expected patches")
+        MutantError("\(folder): found a folder without *.patch in it; expected patches")
       ])
     }
     let ids = patches.map { String($0.dropLast(".patch".count)) }
     for id in only where !ids.contains(id) {
       complaints.append(
-        MutantError(description: "\(folder): found no \(id).patch; expected one of \(ids.joined(separator: ", "))"))
+        MutantError("\(folder): found no \(id).patch; expected one of \(ids.joined(separator: ", "))"))
     }
     for (id, name) in zip(ids, patches) where only.isEmpty || only.contains(id) {
       let path = "\(folder)/\(name)"
       guard let text = try? String(contentsOfFile: path, encoding: .utf8) else {
-        complaints.append(MutantError(description: "\(path): cannot be read as text"))
+        complaints.append(MutantError("\(path): cannot be read as text"))
         continue
       }
-      do { mutants.append(try PatchReader.read(text, path: path)) } catch { complaints.append(error) }
+      do { mutants.append(try Mutant(text, path: path)) } catch { complaints.append(error) }
     }
     if !complaints.isEmpty { throw Complaints(all: complaints) }
     return mutants

@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 
 /// Checks whether a mutant compiles, without building a program. Only the changed modules are compiled; all others are
@@ -23,14 +24,14 @@ package struct TypeCheck: Sendable {
 
   /// The compiler's first error; nil if the mutant compiles.
   package func complaint(of mutant: Mutant, in sources: [String: String]) throws -> String? {
-    let planted = try WorkTree.planted(mutant, in: sources)
+    let planted = try mutant.planted(in: sources)
     let manager = FileManager.default
     let place = "\(tree.folder)/check/\(mutant.id)"
     try? manager.removeItem(atPath: place)
     defer { try? manager.removeItem(atPath: place) }
     // Modules come before those that import them. Programs are last.
     let order = ["Primitives", "Telemetry", "Compression", "Raft", "Node", "RaftHosting"]
-    let folders = Set(mutant.changes.map { Self.folder(of: $0.path) }).sorted {
+    let folders = Set(mutant.paths.map(Self.folder)).sorted {
       (order.firstIndex(of: $0) ?? order.count, $0) < (order.firstIndex(of: $1) ?? order.count, $1)
     }
     for folder in folders {
@@ -67,14 +68,12 @@ package struct TypeCheck: Sendable {
   }
 
   private func compile(_ target: String, _ files: [String], _ mode: [String], _ place: String) throws -> String? {
-    let log = "\(place)/\(target).log"
     let arguments = [
       "-module-name", target, "-parse-as-library", "-package-name", package, "-swift-version", "6",
       "-enable-upcoming-feature", "ExistentialAny", "-I", place, "-I", modules,
     ]
-    let ending = try Child([swiftc] + mode + arguments + systemLibraries + files, errors: log, merged: true).wait()
-    guard ending.status != 0 else { return nil }
-    let text = (try? String(contentsOfFile: log, encoding: .utf8)) ?? ""
-    return text.split(separator: "\n").first { $0.contains("error:") }.map(String.init) ?? String(text.prefix(300))
+    let compiler = try ChildProcess([swiftc] + mode + arguments + systemLibraries + files, errors: .output)
+    let said = compiler.rest()
+    return compiler.wait().status == 0 ? nil : MutantBuilder.error(in: said)
   }
 }

@@ -30,19 +30,6 @@ package struct WorkTree: Sendable {
     return sources
   }
 
-  /// The sources with the mutant's patch applied.
-  package static func planted(_ mutant: Mutant, in sources: [String: String]) throws(PatchError) -> [String: String]
-  {
-    var planted = sources
-    for change in mutant.changes {
-      guard let text = planted[change.path] else {
-        throw PatchError(file: mutant.path, line: 1, found: "no file \(change.path)", expected: "one to change")
-      }
-      planted[change.path] = try mutant.plant(change, into: text)
-    }
-    return planted
-  }
-
   /// Makes the copy consist of exactly these files. Unchanged files are not written, so that they are not compiled
   /// again.
   package func settle(on files: [String: String]) throws {

@@ -53,9 +53,7 @@ package struct Coverage: Sendable {
 
   package var states: UInt64 { UInt64(reached.count) }
 
-  private var point: Point {
-    Point(runs: runs, states: states, new: states - (doublings.last?.states ?? 0))
-  }
+  private var point: Point { Point(runs: runs, states: states, new: states - (doublings.last?.states ?? 0)) }
 
   /// The number of known states after 1, 2, 4, 8, … runs, and after all of them.
   package var curve: [Point] { doublings.last.map { $0.runs == runs } ?? true ? doublings : doublings + [point] }
@@ -65,9 +63,7 @@ package struct Coverage: Sendable {
 
   /// The Good–Turing estimate (I. J. Good, Biometrika 40, 1953): the share of the states of the next run that no run so
   /// far has reached. It is 1 after a single run, because every state has been reached only once.
-  package var unseenMass: Double {
-    incidences == 0 ? 1 : Double(singletons) / Double(incidences)
-  }
+  package var unseenMass: Double { incidences == 0 ? 1 : Double(singletons) / Double(incidences) }
 
   /// The expected number of new states in the next run.
   package var expectedOfNextRun: Double { runs == 0 ? 0 : Double(singletons) / Double(runs) }

@@ -2,7 +2,7 @@ import Primitives
 
 extension Markup {
   /// A cell of a table.
-  enum Cell {
+  package enum Cell {
     case text(String)
     case drawing(Markup)
     /// A virtual time in nanoseconds. It is a button that moves the page to this time, and to the given process if
@@ -17,7 +17,7 @@ extension Markup {
   }
 
   /// - Parameter numbers: the indices of the columns that contain numbers.
-  mutating func table(heads: [String] = [], numbers: Set<Int> = [], rows: [[Cell]]) {
+  package mutating func table(heads: [String] = [], numbers: Set<Int> = [], rows: [[Cell]]) {
     func kind(_ column: Int) -> Markup { numbers.contains(column) ? " class=\"n\"" : "" }
     self += "<div class=\"scroll\"><table>"
     if heads.contains(where: { !$0.isEmpty }) {

@@ -1,44 +1,44 @@
 /// HTML or SVG, written as a string literal. Interpolated values are escaped, which makes them safe as content and as
 /// quoted attributes: `"<p title=\"\(name)\">"`. Only interpolated `Markup` is inserted unchanged.
-struct Markup: ExpressibleByStringInterpolation {
-  struct StringInterpolation: StringInterpolationProtocol {
+package struct Markup: ExpressibleByStringInterpolation {
+  package struct StringInterpolation: StringInterpolationProtocol {
     fileprivate var text = ""
 
-    init(literalCapacity: Int, interpolationCount: Int) { text.reserveCapacity(literalCapacity) }
+    package init(literalCapacity: Int, interpolationCount: Int) { text.reserveCapacity(literalCapacity) }
 
-    mutating func appendLiteral(_ literal: String) { text += literal }
+    package mutating func appendLiteral(_ literal: String) { text += literal }
 
-    mutating func appendInterpolation(_ content: some CustomStringConvertible) {
+    package mutating func appendInterpolation(_ content: some CustomStringConvertible) {
       text += Markup.escaped(content.description)
     }
 
-    mutating func appendInterpolation(_ markup: Markup) { text += markup.text }
+    package mutating func appendInterpolation(_ markup: Markup) { text += markup.text }
 
     /// A coordinate, with at most one decimal.
-    mutating func appendInterpolation(_ coordinate: Double) {
+    package mutating func appendInterpolation(_ coordinate: Double) {
       let tenths = Int64((coordinate * 10).rounded())
       let sign = tenths < 0 ? "-" : ""
       text += tenths % 10 == 0 ? "\(tenths / 10)" : "\(sign)\(abs(tenths) / 10).\(abs(tenths) % 10)"
     }
   }
 
-  private(set) var text: String
+  package private(set) var text: String
 
-  init(stringLiteral text: String) { self.text = text }
+  package init(stringLiteral text: String) { self.text = text }
 
-  init(stringInterpolation: StringInterpolation) { text = stringInterpolation.text }
+  package init(stringInterpolation: StringInterpolation) { text = stringInterpolation.text }
 
   /// A file from the folder `Page`. These files are part of the program, so their content is trusted.
-  init(resource: [UInt8]) { text = String(decoding: resource, as: UTF8.self) }
+  package init(resource: [UInt8]) { text = String(decoding: resource, as: UTF8.self) }
 
-  static func += (left: inout Markup, right: Markup) { left.text += right.text }
+  package static func += (left: inout Markup, right: Markup) { left.text += right.text }
 
   /// Appends an element with text, which is escaped.
   ///
   /// - Parameter tag: its name, and its attributes if it has any: `p class="quiet"`.
-  mutating func element(_ tag: StaticString, _ content: String) { element(tag) { $0 += "\(content)" } }
+  package mutating func element(_ tag: StaticString, _ content: String) { element(tag) { $0 += "\(content)" } }
 
-  mutating func element(_ tag: StaticString, _ content: (inout Markup) -> Void) {
+  package mutating func element(_ tag: StaticString, _ content: (inout Markup) -> Void) {
     let tag = "\(tag)"
     text += "<\(tag)>"
     content(&self)
@@ -46,7 +46,7 @@ struct Markup: ExpressibleByStringInterpolation {
   }
 
   /// Appends a paragraph in small print.
-  mutating func note(_ content: String) { element("p class=\"quiet\"", content) }
+  package mutating func note(_ content: String) { element("p class=\"quiet\"", content) }
 
   private static func escaped(_ content: String) -> String {
     guard content.utf8.contains(where: mayNeedEscape) else { return content }

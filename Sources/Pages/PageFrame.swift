@@ -1,11 +1,11 @@
 /// The common frame of all pages. Each page is a single, self-contained file.
-enum PageFrame {
+package enum PageFrame {
   /// The style sheet, for drawings outside a page.
   static var style: String { styleSheet.text }
   private static let styleSheet = Markup(resource: PackageResources.page_css)
 
   /// - Parameter words: what the page is about, for the line above its verdict.
-  static func page(
+  package static func page(
     _ title: String, _ words: [String], _ content: (inout Markup) -> Void, after: (inout Markup) -> Void = { _ in }
   ) -> [UInt8] {
     var html: Markup = "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
@@ -24,7 +24,7 @@ enum PageFrame {
   }
 
   /// - Parameter kind: `pass`, `violation` or `inconclusive`, which determines the color and the mark.
-  static func verdict(
+  package static func verdict(
     _ html: inout Markup, _ kind: String, _ headline: String, _ content: (inout Markup) -> Void = { _ in }
   ) {
     let mark = kind == "pass" ? "✓ " : kind == "inconclusive" ? "? " : "✗ "

@@ -49,9 +49,7 @@ package struct RunPage {
 
   private func verdict(_ html: inout Markup) {
     PageFrame.verdict(&html, summary.verdict.rawValue, story.headline) { html in
-      if !summary.description.isEmpty {
-        html.note("The scenario: \(summary.description)")
-      }
+      if !summary.description.isEmpty { html.note("The scenario: \(summary.description)") }
       for sentence in story.why { html.element("p", sentence) }
       if let reason = summary.notRepeatable { html.element("p", "This run may not be repeatable: \(reason).") }
       let course = story.course

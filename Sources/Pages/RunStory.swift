@@ -57,9 +57,7 @@ package struct RunStory {
     ("incidents_open", "incidents still open a minute after what caused them was over"),
   ]
 
-  private var missed: [Finding] {
-    summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" }
-  }
+  private var missed: [Finding] { summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" } }
 
   /// The most relevant time of a failed run, usually that of the failure; nil if there is none.
   package var moment: Int64? {
@@ -305,7 +303,7 @@ package struct RunStory {
 
 extension String {
   /// The text with its first letter in upper case.
-  var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
+  package var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
 
   fileprivate var asSentence: String { hasSuffix(".") ? self : self + "." }
 }

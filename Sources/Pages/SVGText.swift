@@ -1,11 +1,11 @@
 import Primitives
 
 /// Writes SVG for the style sheet of the pages.
-struct SVGText {
+package struct SVGText {
   private var text: Markup
 
   /// - Parameter style: a style sheet; empty if the drawing is part of a page.
-  init(width: Double, height: Double, title: String, style: String) {
+  package init(width: Double, height: Double, title: String, style: String) {
     text = """
       <svg xmlns="http://www.w3.org/2000/svg" width="\(width)" height="\(height)" viewBox="0 0 \(width) \(height)" \
       role="img"><title>\(title)</title>
@@ -14,24 +14,24 @@ struct SVGText {
     if !style.isEmpty { text += "<style>\n\(style)</style>\n" }
   }
 
-  var finished: Markup { "\(text)</svg>\n" }
+  package var finished: Markup { "\(text)</svg>\n" }
 
-  mutating func text(_ content: String, _ kind: String, x: Double, y: Double, anchor: String = "") {
+  package mutating func text(_ content: String, _ kind: String, x: Double, y: Double, anchor: String = "") {
     let anchor: Markup = anchor.isEmpty ? "" : " text-anchor=\"\(anchor)\""
     text += "<text class=\"\(kind)\" x=\"\(x)\" y=\"\(y)\"\(anchor)>\(content)</text>\n"
   }
 
-  mutating func rect(_ kind: String, x: Double, y: Double, width: Double, height: Double, title: String) {
+  package mutating func rect(_ kind: String, x: Double, y: Double, width: Double, height: Double, title: String) {
     text += "<rect class=\"\(kind)\" x=\"\(x)\" y=\"\(y)\" width=\"\(width)\" height=\"\(height)\">"
     text += "<title>\(title)</title></rect>\n"
   }
 
-  mutating func line(_ kind: String, from: (Double, Double), to: (Double, Double), title: String = "") {
+  package mutating func line(_ kind: String, from: (Double, Double), to: (Double, Double), title: String = "") {
     let title: Markup = title.isEmpty ? "" : "<title>\(title)</title>"
     text += "<path class=\"\(kind)\" d=\"M\(from.0) \(from.1)L\(to.0) \(to.1)\">\(title)</path>\n"
   }
 
-  mutating func dot(_ kind: String, x: Double, y: Double, title: String) {
+  package mutating func dot(_ kind: String, x: Double, y: Double, title: String) {
     text += "<circle class=\"\(kind)\" cx=\"\(x)\" cy=\"\(y)\" r=\"1.8\"><title>\(title)</title></circle>\n"
   }
 
@@ -52,7 +52,7 @@ struct SVGText {
   }
 
   /// - Parameter hue: the number of the color, modulo 8.
-  mutating func shape(_ kind: String, _ points: [(Double, Double)], hue: Int, title: String) {
+  package mutating func shape(_ kind: String, _ points: [(Double, Double)], hue: Int, title: String) {
     path(kind, points, hue: hue, title: title, end: "Z")
   }
 
@@ -65,7 +65,7 @@ struct SVGText {
   /// A step curve, which is horizontal from each point to the next.
   ///
   /// - Parameter base: the y coordinate at which the curve begins.
-  mutating func steps(
+  package mutating func steps(
     _ kind: String, _ points: [(x: Double, y: Double)], from base: Double, hue: Int, title: String
   ) {
     guard let first = points.first else { return }
@@ -80,7 +80,7 @@ struct SVGText {
   }
 
   /// Horizontal lines for shares, with their labels on the left.
-  mutating func shares(
+  package mutating func shares(
     _ marks: [(share: Double, word: String)] = [(0, "0"), (0.5, "50 %"), (1, "100 %")], from left: Double,
     to right: Double, gap: Double = 4, y: (Double) -> Double
   ) {
@@ -103,6 +103,19 @@ struct SVGText {
       line("tick", from: (x, y), to: (x, y + 5))
       text(HumanFormat.moment(at), "tick", x: x, y: y + 17, anchor: "middle")
       at += step
+    }
+  }
+}
+
+extension [Double] {
+  /// The cumulative distribution of ascending values: each value with the share of those up to it.
+  ///
+  /// - Parameter most: the number of points beyond which a drawing could not show them all.
+  package func cumulative(most: Int) -> [(value: Double, share: Double)] {
+    let points = Swift.min(count, most)
+    return (1...points).map { point in
+      let rank = (count * point + points - 1) / points
+      return (self[rank - 1], Double(rank) / Double(count))
     }
   }
 }

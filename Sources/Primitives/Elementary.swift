@@ -8,9 +8,7 @@ package enum Elementary {
 
   /// A fraction strictly between 0 and 1, from the upper 52 bits. Together with the added half it needs 53 bits, so it
   /// is never rounded, and the largest fraction does not become 1.
-  package static func unit(_ word: UInt64) -> Double {
-    (Double(word >> 12) + 0.5) / 4503599627370496.0
-  }
+  package static func unit(_ word: UInt64) -> Double { (Double(word >> 12) + 0.5) / 4503599627370496.0 }
 
   /// The natural logarithm of a positive, finite, normal number; relative error below 1e-15.
   package static func logarithm(_ value: Double) -> Double {

@@ -45,9 +45,7 @@ package enum HumanFormat {
   }
 
   /// `1 operation`, `2 operations`, `0 operations`.
-  package static func count(_ value: UInt64, _ noun: String) -> String {
-    count(value, one: noun, many: noun + "s")
-  }
+  package static func count(_ value: UInt64, _ noun: String) -> String { count(value, one: noun, many: noun + "s") }
 
   package static func count(_ value: UInt64, one: String, many: String) -> String {
     "\(count(value))\u{A0}\(value == 1 ? one : many)"

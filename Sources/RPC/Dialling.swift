@@ -21,9 +21,7 @@ public struct Dialling: Hashable, Sendable {
 
   public init() {}
 
-  public func state(at now: Instant) -> State {
-    now < failsAt ? .failing : now < restsUntil ? .resting : .idle
-  }
+  public func state(at now: Instant) -> State { now < failsAt ? .failing : now < restsUntil ? .resting : .idle }
 
   /// The connection is established at `time`, by this side or by the other one.
   public mutating func succeed(at time: Instant) {

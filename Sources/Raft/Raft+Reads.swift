@@ -29,9 +29,7 @@ extension Raft {
   var hasCommittedInTerm: Bool { log.contains(index: commit, term: term) }
 
   /// The latest round that a majority has answered, counting the leader.
-  private var confirmedRound: UInt64 {
-    quorum.reached { $0 == position ? reads.round : progress[$0].round }
-  }
+  private var confirmedRound: UInt64 { quorum.reached { $0 == position ? reads.round : progress[$0].round } }
 
   mutating func confirmReads(_ actions: inout Outbox<Action>) {
     guard !reads.waiting.isEmpty, hasCommittedInTerm else { return }

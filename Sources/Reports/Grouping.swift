@@ -20,3 +20,14 @@ extension Sequence where Element: Hashable {
   /// Every element once, in the order of their first occurrences.
   package var distinct: [Element] { grouped { $0 }.map(\.key) }
 }
+
+extension Sequence where Element: FixedWidthInteger {
+  /// The sum of non-negative numbers, or the type's maximum if it overflows. Totals over many runs, and numbers from
+  /// files, may be too large.
+  package var clampedSum: Element {
+    reduce(0) { sum, next in
+      let (total, overflow) = sum.addingReportingOverflow(next)
+      return overflow ? .max : total
+    }
+  }
+}

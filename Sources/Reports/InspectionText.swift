@@ -10,9 +10,7 @@ package enum InspectionText {
       let tags = process.tags.isEmpty ? "" : ", " + process.tags.joined(separator: ", ")
       text += "\n\(process.name)  \(process.state)\(tags)\n"
       let width = process.details.map(\.name.count).max() ?? 0
-      for detail in process.details {
-        text += "    \(TerminalText.left(detail.name, width))  \(detail.value)\n"
-      }
+      for detail in process.details { text += "    \(TerminalText.left(detail.name, width))  \(detail.value)\n" }
     }
     text += list("faults", inspection.faults) + list("under way", inspection.underWay)
     text += "\noperations open  \(inspection.operationsOpen)\ndigest           \(inspection.digest.hexadecimal)\n"

@@ -124,9 +124,7 @@ package enum OpenMetricsText {
       text.append(UInt8(ascii: "\""))
     }
     if let label = sample.label {
-      guard let name = sample.metric.labelName else {
-        preconditionFailure("\(sample.metric.name) has no label")
-      }
+      guard let name = sample.metric.labelName else { preconditionFailure("\(sample.metric.name) has no label") }
       begin(name)
       escaped(&text, label.description)
       text.append(UInt8(ascii: "\""))

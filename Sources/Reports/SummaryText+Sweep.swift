@@ -151,7 +151,7 @@ extension Page {
   }
 
   /// Lists the measures that are zero in every run on one line, instead of a table row for each.
-  mutating func nothing(of names: [String]) {
+  package mutating func nothing(of names: [String]) {
     guard !names.isEmpty else { return }
     terminal.line([Piece("Zero in every run: \(names.joined(separator: ", ")).", .faint)])
   }

@@ -21,12 +21,12 @@ package enum SummaryText {
 }
 
 /// The parts of the output. A part without content is left out.
-struct Page {
-  var terminal: TerminalText
+package struct Page {
+  package var terminal: TerminalText
   /// The column in which the text after a label begins.
   let column: Int
 
-  init(style: TerminalStyle, width: Int) {
+  package init(style: TerminalStyle, width: Int) {
     terminal = TerminalText(style: style, width: width)
     column = terminal.width < 60 ? 4 : 18
   }
@@ -34,7 +34,7 @@ struct Page {
   var narrow: Bool { column == 4 }
 
   /// Writes a label with its text beside it, or below it if a narrow page has no room.
-  mutating func labelled(_ label: String, _ pieces: [Piece], copied: Bool = false) {
+  package mutating func labelled(_ label: String, _ pieces: [Piece], copied: Bool = false) {
     let room = (narrow ? 18 : column) - 4
     let lead = TerminalText.left(TerminalText.harmless(label), room) + "  "
     let length = pieces.reduce(2 + TerminalText.columns(lead)) { $0 + TerminalText.columns($1.text) }
@@ -49,7 +49,7 @@ struct Page {
   }
 
   /// Writes a finding: its mark, what it is about, and what is said about that.
-  mutating func item(_ mark: Piece, _ subject: String, _ pieces: [Piece]) {
+  package mutating func item(_ mark: Piece, _ subject: String, _ pieces: [Piece]) {
     terminal.line([mark, Piece(" "), Piece(subject, .strong)] + pieces, hanging: 4)
   }
 
@@ -184,7 +184,7 @@ struct Page {
 
   /// Writes a table with numbers aligned to the right. If the width is too small, the columns in `dispensable` are left
   /// out in that order. On a narrow page each name has a line of its own.
-  mutating func table(rows: [(name: String, cells: [String])], columns: [String], dispensable: [Int]) {
+  package mutating func table(rows: [(name: String, cells: [String])], columns: [String], dispensable: [Int]) {
     let longest = rows.map { TerminalText.columns(TerminalText.harmless($0.name)) }.max() ?? 0
     let names = narrow ? 2 : max(column - 2, min(longest, terminal.width / 2))
     let widths = columns.indices.map { index in

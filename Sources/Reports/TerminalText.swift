@@ -7,7 +7,7 @@ package enum TerminalStyle: Sendable {
 }
 
 /// The role of a piece of text. The terminal determines the actual color.
-enum Tone {
+package enum Tone {
   case plain, strong, faint, good, bad, doubtful, accent
 
   var code: String {
@@ -24,11 +24,11 @@ enum Tone {
 }
 
 /// Text in one tone.
-struct Piece {
-  var text: String
+package struct Piece {
+  package var text: String
   var tone: Tone
 
-  init(_ text: String, _ tone: Tone = .plain) {
+  package init(_ text: String, _ tone: Tone = .plain) {
     self.text = text
     self.tone = tone
   }
@@ -37,22 +37,22 @@ struct Piece {
 /// Builds lines for a terminal of a given width. Text is wrapped at spaces, but never at U+00A0, which is written as a
 /// plain space. Characters that could control a terminal (control characters, bidirectional overrides) become U+FFFD,
 /// because names and details come from files and from external programs.
-struct TerminalText {
+package struct TerminalText {
   let style: TerminalStyle
-  let width: Int
-  private(set) var text = ""
+  package let width: Int
+  package private(set) var text = ""
   /// The current line. Neighboring text with the same tone is one piece, which needs fewer escape codes.
   private var current: [Piece] = []
 
-  init(style: TerminalStyle, width: Int) {
+  package init(style: TerminalStyle, width: Int) {
     self.style = style
     self.width = max(width, 20)
   }
 
-  mutating func gap() { endLine() }
+  package mutating func gap() { endLine() }
 
   /// Writes text that is wrapped at the width. Continuation lines are indented by `hanging` columns.
-  mutating func line(_ pieces: [Piece], indent: Int = 2, hanging: Int? = nil) {
+  package mutating func line(_ pieces: [Piece], indent: Int = 2, hanging: Int? = nil) {
     let hanging = hanging ?? indent
     var column = indent
     var empty = true
@@ -82,7 +82,7 @@ struct TerminalText {
   }
 
   /// Writes a line that is never wrapped: text to be copied (commands, paths), and rows that are known to fit.
-  mutating func verbatim(_ pieces: [Piece], indent: Int = 2) {
+  package mutating func verbatim(_ pieces: [Piece], indent: Int = 2) {
     dress(Piece(Self.spaces(indent)))
     for piece in pieces { dress(Piece(Self.harmless(piece.text), piece.tone)) }
     endLine()
@@ -153,7 +153,7 @@ struct TerminalText {
   }
 
   /// - Parameter keepsLines: whether line feeds and tabs are kept; otherwise they become spaces.
-  static func harmless(_ text: String, keepsLines: Bool = false) -> String {
+  package static func harmless(_ text: String, keepsLines: Bool = false) -> String {
     if text.utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7F }) { return text }
     var shown = ""
     for scalar in text.unicodeScalars {
@@ -170,7 +170,7 @@ struct TerminalText {
   }
 
   /// The number of terminal columns that the text takes.
-  static func columns(_ text: String) -> Int {
+  package static func columns(_ text: String) -> Int {
     if text.utf8.allSatisfy({ $0 < 0x80 }) { return text.utf8.count }
     return text.reduce(0) { $0 + columns(of: $1) }
   }
@@ -189,9 +189,9 @@ struct TerminalText {
     }
   }
 
-  static func left(_ text: String, _ width: Int) -> String { text + spaces(width - columns(text)) }
+  package static func left(_ text: String, _ width: Int) -> String { text + spaces(width - columns(text)) }
 
-  static func right(_ text: String, _ width: Int) -> String { spaces(width - columns(text)) + text }
+  package static func right(_ text: String, _ width: Int) -> String { spaces(width - columns(text)) + text }
 
   /// Shortens the text to at most `width` columns. Shortened text ends with an ellipsis.
   static func cut(_ text: String, to width: Int) -> String {

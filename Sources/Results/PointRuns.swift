@@ -83,7 +83,7 @@ struct PointRuns {
   func faults() throws -> [SweepSummary.Fault] {
     let columns = "name, sum(bit), count(*), max(timed)"
     let rows = try select(columns, joining: "faults", "GROUP BY place, name ORDER BY place, name")
-    return try Array(rows.map { SweepSummary.Fault(name: $0[0], bit: $0[1], runs: $0[2], timed: $0[3]) })
+    return try Array(rows.map { SweepSummary.Fault(name: $0[0], timed: $0[3], bit: $0[1], runs: $0[2]) })
   }
 
   func marks(runs: Int) throws -> [SweepSummary.Mark] {

@@ -131,9 +131,7 @@ extension ResultSet {
 extension PlannedSet {
   /// Why results of one plan are not valid for the other; nil if they are.
   package func difference(from other: PlannedSet) -> String? {
-    if text != other.text {
-      return "holds another '\(scenario)': \(Self.firstDifference(text, other.text))"
-    }
+    if text != other.text { return "holds another '\(scenario)': \(Self.firstDifference(text, other.text))" }
     if version != other.version {
       return "holds '\(scenario)' as version \(version) ran it, and this is version \(other.version)"
     }

@@ -11,9 +11,7 @@ package struct ResultSet: Sendable {
 
   package var path: String { Self.path(in: folder) }
 
-  static func path(in folder: String) -> String {
-    (folder.hasSuffix("/") ? folder : folder + "/") + fileName
-  }
+  static func path(in folder: String) -> String { (folder.hasSuffix("/") ? folder : folder + "/") + fileName }
 
   // MARK: Opening
 

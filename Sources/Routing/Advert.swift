@@ -47,9 +47,7 @@ public struct Advert: Hashable, Sendable {
   /// again for different content. Which of the two adverts wins matters little, as long as it is the same one on all
   /// nodes (RFC 2328, section 13.1, compares checksums): the origin uses a higher number once it hears of the earlier
   /// advert.
-  func isNewer(than other: Advert) -> Bool {
-    (sequence, fingerprint) > (other.sequence, other.fingerprint)
-  }
+  func isNewer(than other: Advert) -> Bool { (sequence, fingerprint) > (other.sequence, other.fingerprint) }
 }
 
 extension LinkReport {

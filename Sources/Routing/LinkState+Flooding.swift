@@ -118,9 +118,7 @@ extension LinkState {
 
   // MARK: Repair
 
-  func summary(isAnswer: Bool) -> Summary {
-    Summary(count: UInt32(adverts.count), sum: sum, isAnswer: isAnswer)
-  }
+  func summary(isAnswer: Bool) -> Summary { Summary(count: UInt32(adverts.count), sum: sum, isAnswer: isAnswer) }
 
   /// Sends a summary to the next neighbor in turn. Neighbors behind links that are down are skipped.
   mutating func sendNextSummary(_ actions: inout Outbox<Action>) {

@@ -9,19 +9,10 @@ enum Grammar {
   /// The keys of faults, and those that may stand beside them, with the fault to which they belong.
   static let actions = FaultContext.allKinds.map { $0.key }
   static let modes = FaultContext.allKinds.flatMap { modes(of: $0) }
-  static let timedFault = ["id", "name", "choices_of", "at", "for"] + actions + modes.map(\.mode)
-  static let repeatingFault = ["id", "name", "every", "between", "one_of", "swarm", "one_at_a_time"]
-  static let branch = ["for", "weight"] + actions + modes.map(\.mode)
 
   private static func modes<F: Fault>(of kind: F.Type) -> [(mode: String, action: String)] {
     kind.keys(FaultContext(hosts: Hosts(nodes: []))).dropFirst().map { ($0.name, kind.key) }
   }
-
-  static let expectations =
-    ["safety", "linearizable", "read_your_writes", "monotonic_reads", "monotonic_writes", "committed_reads"]
-    + ["recovers", "converges", "heals", "measure", "sometimes"]
-  static let heals = ["kinds", "within"]
-  static let measure = ["measure", "of", "at_most", "at_least"]
 
   static let sweep = ["seeds", "vary"]
 

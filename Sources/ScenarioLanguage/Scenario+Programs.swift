@@ -86,9 +86,7 @@ extension ProgramSettings {
   func reading(measures field: Field) throws(ScenarioError) -> Scenario.ProgramChoice {
     if case .map(let entries) = field.value.content, entries.isEmpty { return Scenario.ProgramChoice(self) }
     guard let keys = Self.measureKeys else {
-      throw ScenarioError(
-        at: field.keyPlace,
-        "\(field.name): the program '\(Self.name)' has no measures that can be defined differently")
+      throw field.keyError("the program '\(Self.name)' has no measures that can be defined differently")
     }
     return Scenario.ProgramChoice(try keys.read(field, over: self))
   }

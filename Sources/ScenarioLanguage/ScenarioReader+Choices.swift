@@ -17,10 +17,7 @@ extension ScenarioReader {
       for choice in try reader.choices(element) {
         // The same choice with any value counts as a duplicate.
         let name = NamedChoice(choice.subject, number: choice.number, choice.purpose, .truth(true))
-        guard made.insert(name).inserted else {
-          throw ScenarioError(
-            at: element.value.place, "\(element.name): this choice is made twice; expected it once")
-        }
+        guard made.insert(name).inserted else { throw element.error("this choice is made twice; expected it once") }
         choices.append(choice)
       }
     }
@@ -50,9 +47,7 @@ private struct ChoiceReader {
     }
     let subjects = Grammar.choiceSubjects
     guard let subject = entries.map(\.key).first(where: subjects.contains) else {
-      throw ScenarioError(
-        at: element.value.place,
-        "\(element.name): this choice is about nothing; expected one of \(alternatives(subjects))")
+      throw element.error("this choice is about nothing; expected one of \(alternatives(subjects))")
     }
     let words = Grammar.choiceWords(subject, hosts.program)
     let others = subject == "message" ? ["from", "to", "number"] : subject == "operation" ? [] : ["number"]
@@ -65,9 +60,7 @@ private struct ChoiceReader {
       choices.append(NamedChoice(about, number: number, purpose, try value(field, purpose)))
     }
     guard !choices.isEmpty else {
-      throw ScenarioError(
-        at: element.value.place,
-        "\(element.name): nothing is chosen here; expected \(alternatives(words.map(NamedChoice.Words.word)))")
+      throw element.error("nothing is chosen here; expected \(alternatives(words.map(NamedChoice.Words.word)))")
     }
     return choices
   }
@@ -77,10 +70,7 @@ private struct ChoiceReader {
   ) throws(ScenarioError) -> (NamedChoice.Subject, number: UInt64) {
     let field = try fields.required(subject)
     if subject == "operation" {
-      guard workload else {
-        throw ScenarioError(
-          at: field.keyPlace, "\(field.name): there are no operations; expected a workload in the scenario")
-      }
+      guard workload else { throw field.keyError("there are no operations; expected a workload in the scenario") }
       return (.operation, try field.integer(in: 0...UInt64.max))
     }
     let number = try fields.optional("number")?.integer(in: 0...UInt64.max) ?? 0

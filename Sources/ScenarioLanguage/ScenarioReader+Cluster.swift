@@ -65,15 +65,13 @@ extension ScenarioReader {
         }
         let text = try nodeName(name)
         guard seen.insert(text).inserted else {
-          throw ScenarioError(
-            at: name.value.place, "\(name.name): a second node is called \(quoted(text)); expected another name")
+          throw name.error("a second node is called \(quoted(text)); expected another name")
         }
         nodes.names.append(text)
       }
       return nodes
     case .list(let elements):
-      throw ScenarioError(
-        at: field.value.place, "\(field.name): found a list of \(elements.count); expected \(expected)")
+      throw field.error("found a list of \(elements.count); expected \(expected)")
     default:
       throw field.mismatch(expected: expected)
     }

@@ -32,9 +32,8 @@ extension ScenarioReader {
       let found = try hosts.hosts(members, nodesOnly: true)
       for host in found {
         if let other = homes.updateValue(entry.key, forKey: host) {
-          throw ScenarioError(
-            at: members.value.place,
-            "\(members.name): \(quoted(nodes[host.index])) is in the \(domain.rawValue) \(quoted(other)) too; "
+          throw members.error(
+            "\(quoted(nodes[host.index])) is in the \(domain.rawValue) \(quoted(other)) too; "
               + "expected it in one")
         }
       }
@@ -53,9 +52,8 @@ extension ScenarioReader {
     for rack in racks {
       let found = Set(rack.hosts.map { homes[$0] })
       guard found.count > 1, let home = found.compactMap(\.self).min() else { continue }
-      throw ScenarioError(
-        at: field.value.place,
-        "\(field.name): the rack \(quoted(rack.name)) is in \(quoted(zones[home].name)) with a part of its nodes only; "
+      throw field.error(
+        "the rack \(quoted(rack.name)) is in \(quoted(zones[home].name)) with a part of its nodes only; "
           + "expected a rack to stand in one zone")
     }
   }

@@ -48,9 +48,8 @@ extension ScenarioReader {
     _ element: Field, _ program: Scenario.ProgramChoice, workload: Bool
   ) throws(ScenarioError) -> Scenario.Expectation {
     guard case .map = element.value.content else {
-      let word = try element.word(of: Grammar.expectations)
-      if let plain = try plain(word, element, program, workload: workload) { return plain }
-      guard word == "safety" else {
+      let word = try element.word(of: ExpectationTerms.names)
+      guard let plain = ExpectationTerms.words.first(where: { $0.name == word })?.expectation else {
         let sample =
           switch word {
           case "measure": "{measure: elections, at_most: 5}"
@@ -60,33 +59,41 @@ extension ScenarioReader {
           }
         throw element.mismatch(expected: "a map such as \(sample)")
       }
-      return .safety
+      if plain == .safety { return plain }
+      guard program.kind.hasClients else {
+        throw ScenarioError(
+          at: element.keyPlace,
+          "'\(word)' is about a key-value store; expected the program 'raft-kv', found '\(program.name)'")
+      }
+      try requireWorkload(element, workload)
+      return plain
     }
-    let maps = ["linearizable", "recovers", "converges", "heals", "sometimes"]
-    let fields = try FieldReader(element.value, name: element.name, keys: maps + Grammar.measure)
-    let (key, field) = try fields.exactlyOne(of: maps + ["measure"])
+    let maps = ExpectationTerms.maps
+    let names = maps.map(\.name) + ["sometimes", "measure"]
+    let fields = try FieldReader(element.value, name: element.name, keys: names + ["of", "at_most", "at_least"])
+    let (key, field) = try fields.exactlyOne(of: names)
     if key == "measure" { return .measure(try measure(field, fields, program, workload: workload)) }
     if let bound = fields.optional("at_most") ?? fields.optional("at_least") ?? fields.optional("of") {
       throw ScenarioError(at: bound.keyPlace, "\(bound.name) belongs to a measure; expected '\(key)' alone")
     }
-    if key == "sometimes" { return .sometimes(try marks(field, program, workload: workload)) }
-    if key == "linearizable" {
-      try requireWorkload(field, workload)
-      let budget = try FieldReader(field.value, name: field.name, keys: ["budget"]).required("budget")
-      return .linearizable(budget: Int(try budget.integer(in: 1...1_000_000_000_000)))
+    guard let keys = maps.first(where: { $0.name == key })?.keys else {
+      return .sometimes(try marks(field, program, workload: workload))
     }
-    if key == "heals" { return try heals(field, program, workload: workload) }
-    let inner = try FieldReader(
-      field.value, name: field.name, keys: key == "recovers" ? ["within", "of"] : ["within"])
-    let within = try inner.required("within").positiveDuration()
-    if key == "recovers" {
-      guard workload else {
-        throw ScenarioError(
-          at: field.keyPlace, "'recovers' watches client operations; expected a workload in the scenario")
-      }
-      return .recovers(within: within, of: try operations(inner.optional("of"), program))
+    if key == "heals", !program.kind.heals || !workload {
+      throw ScenarioError(
+        at: field.keyPlace,
+        "'heals' is about the requests of a mesh; expected the program 'mesh' with 'requests', found '\(program.name)'"
+      )
     }
-    return .converges(within: within)
+    if key != "converges" { try requireWorkload(field, workload) }
+    _ = try operations(field.inner("of"), program)
+    let terms = try keys.read(field)
+    return switch key {
+    case "linearizable": .linearizable(budget: terms.budget)
+    case "recovers": .recovers(within: terms.within, of: terms.operations)
+    case "converges": .converges(within: terms.within)
+    default: .heals(kinds: terms.kinds, within: terms.within)
+    }
   }
 
   /// Reads one rare event, or a list of them without duplicates.
@@ -111,28 +118,6 @@ extension ScenarioReader {
     return marks
   }
 
-  /// Reads an expectation about the clients' history. Returns nil if `word` names none.
-  private static func plain(
-    _ word: String, _ element: Field, _ program: Scenario.ProgramChoice, workload: Bool
-  ) throws(ScenarioError) -> Scenario.Expectation? {
-    let expectation: Scenario.Expectation
-    switch word {
-    case "linearizable": expectation = .linearizable(budget: Scenario.standardSearch)
-    case "read_your_writes": expectation = .readYourWrites
-    case "monotonic_reads": expectation = .monotonicReads
-    case "monotonic_writes": expectation = .monotonicWrites
-    case "committed_reads": expectation = .committedReads
-    default: return nil
-    }
-    guard program.kind.hasClients else {
-      throw ScenarioError(
-        at: element.keyPlace,
-        "'\(word)' is about a key-value store; expected the program 'raft-kv', found '\(program.name)'")
-    }
-    try requireWorkload(element, workload)
-    return expectation
-  }
-
   private static func requireWorkload(_ field: Field, _ workload: Bool) throws(ScenarioError) {
     guard !workload else { return }
     throw ScenarioError(
@@ -155,9 +140,8 @@ extension ScenarioReader {
     let of = fields.optional("of")
     if let of, !measure.isOfOperations {
       let names = Scenario.measures.filter(\.isOfOperations).map(\.name)
-      throw ScenarioError(
-        at: of.keyPlace,
-        "\(of.name): '\(measure.name)' is no measure of client operations; expected it beside \(alternatives(names))"
+      throw of.keyError(
+        "'\(measure.name)' is no measure of client operations; expected it beside \(alternatives(names))"
       )
     }
     return Scenario.MeasureBound(
@@ -170,9 +154,7 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> Scenario.Operations {
     guard let field else { return .all }
     guard program.kind.hasClients else {
-      throw ScenarioError(
-        at: field.keyPlace,
-        "\(field.name): the program '\(program.name)' has one kind of operation; expected none to be named")
+      throw field.keyError("the program '\(program.name)' has one kind of operation; expected none to be named")
     }
     return try field.word(Scenario.Operations.self)
   }
@@ -183,17 +165,15 @@ extension ScenarioReader {
     let text = try field.text(alternatives(names))
     let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
     guard let measure = Scenario.measures.first(where: { $0.name == parts[0] }) else {
-      throw ScenarioError(
-        at: field.value.place,
-        "\(field.name): found \(quoted(text)); expected \(alternatives(names))"
+      throw field.error(
+        "found \(quoted(text)); expected \(alternatives(names))"
           + suggestion(for: parts[0], among: names))
     }
     guard parts.count > 1 else { return (measure, .max) }
     guard let statistic = Statistic(rawValue: parts[1]) else {
       let statistics = Statistic.allCases.map(\.rawValue).sorted()
-      throw ScenarioError(
-        at: field.value.place,
-        "\(field.name): found the statistic \(quoted(parts[1])); expected \(alternatives(statistics))"
+      throw field.error(
+        "found the statistic \(quoted(parts[1])); expected \(alternatives(statistics))"
           + suggestion(for: parts[1], among: statistics))
     }
     return (measure, statistic)
@@ -222,30 +202,7 @@ extension Scenario.Expectation {
   }
 }
 
-// MARK: - Healing of a mesh
-
 extension ScenarioReader {
-  fileprivate static func heals(
-    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool
-  ) throws(ScenarioError) -> Scenario.Expectation {
-    guard program.kind.heals, workload else {
-      throw ScenarioError(
-        at: field.keyPlace,
-        "'heals' is about the requests of a mesh; expected the program 'mesh' with 'requests', found '\(program.name)'"
-      )
-    }
-    let fields = try FieldReader(field.value, name: field.name, keys: Grammar.heals)
-    var kinds: [String] = []
-    for element in try fields.required("kinds").oneOrMore("kinds of faults, such as [crash, load]") {
-      let kind = try element.word(of: Grammar.actions)
-      guard !kinds.contains(kind) else {
-        throw ScenarioError(at: element.value.place, "\(field.name): '\(kind)' is there twice; expected it once")
-      }
-      kinds.append(kind)
-    }
-    return .heals(kinds: kinds, within: try fields.required("within").positiveDuration())
-  }
-
   /// Rejects `heals` for a kind of fault that the scenario does not have.
   static func refuseAbsentKinds(
     _ expectations: [Scenario.Expectation], _ faults: [PlannedFault], _ expect: Field

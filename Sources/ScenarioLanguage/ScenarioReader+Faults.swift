@@ -4,19 +4,16 @@ import Scenarios
 import World
 
 extension ScenarioReader {
-  private static let ids: ClosedRange<UInt64> = 1...4_000_000_000
-
   static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
     var faults: [PlannedFault] = []
     var seen: Set<UInt32> = []
     for (index, element) in try (field?.list("a list of faults") ?? []).enumerated() {
-      let (fault, idPlace) = try fault(element, context, position: index + 1)
+      let fault = try fault(element, context, position: index + 1)
       guard seen.insert(fault.id).inserted else {
         throw ScenarioError(
-          at: idPlace,
+          at: (element.inner("id") ?? element).value.place,
           "\(element.name): a second fault has the id \(fault.id); expected ids of their own "
-            + "(without one, it is the position in the list)"
-        )
+            + "(without one, it is the position in the list)")
       }
       faults.append(fault)
     }
@@ -25,7 +22,7 @@ extension ScenarioReader {
 
   private static func fault(
     _ element: Field, _ context: FaultContext, position: Int
-  ) throws(ScenarioError) -> (PlannedFault, idPlace: Place) {
+  ) throws(ScenarioError) -> PlannedFault {
     guard case .map(let entries) = element.value.content else {
       throw element.mismatch(expected: "a map such as {at: 10s, for: 5s, crash: leader}")
     }
@@ -33,11 +30,10 @@ extension ScenarioReader {
     let present = Set(entries.map(\.key))
     let repeats = !present.isDisjoint(with: ["every", "between", "one_of"])
     guard repeats || present.contains("at") else {
-      _ = try FieldReader(
-        element.value, name: element.name, keys: Grammar.timedFault + ["every", "between", "one_of"])
-      throw ScenarioError(
-        at: element.value.place,
-        "\(element.name): this fault has no time; expected 'at', or 'every' with 'between' and 'one_of'")
+      let keys =
+        FaultTerms.once.names + Grammar.actions + Grammar.modes.map(\.mode) + ["every", "between", "one_of"]
+      _ = try FieldReader(element.value, name: element.name, keys: keys)
+      throw element.error("this fault has no time; expected 'at', or 'every' with 'between' and 'one_of'")
     }
     if repeats, let at = entries.first(where: { $0.key == "at" }) {
       throw ScenarioError(
@@ -45,30 +41,16 @@ extension ScenarioReader {
         "\(element.name): 'at' is for a fault that happens once, 'every' for one that repeats; expected one of them"
       )
     }
-    let keys = repeats ? Grammar.repeatingFault : Grammar.timedFault
-    let fields = try FieldReader(element.value, name: element.name, keys: keys)
-    let idField = fields.optional("id")
-    let id = try idField?.integer(in: ids) ?? UInt64(position)
-    let given = fields.optional("name")
-    let name = try given?.text("a text of at most 200 characters")
-    if let given, let name, name.isEmpty || name.unicodeScalars.count > 200 {
-      throw given.mismatch(expected: "a text of 1 to 200 characters")
-    }
-    let schedule = repeats ? try repeating(fields, context) : try timed(fields, context)
-    var fault = PlannedFault(id: UInt32(id), name: name ?? context.hosts.name(schedule), schedule: schedule)
-    fault.choiceKey = try choiceKey(fields.optional("choices_of"))
-    return (
-      fault, (idField?.value ?? element.value).place
-    )
-  }
-
-  /// Reads `choices_of: {fault: 3, number: 5}`, which reuses the random choices of one occurrence of another fault.
-  private static func choiceKey(_ field: Field?) throws(ScenarioError) -> PlannedFault.ChoiceKey? {
-    guard let field else { return nil }
-    let fields = try FieldReader(field.value, name: field.name, keys: ["fault", "number"])
-    return PlannedFault.ChoiceKey(
-      fault: UInt32(try fields.required("fault").integer(in: ids)),
-      number: UInt32(try fields.required("number").integer(in: 0...UInt64(UInt32.max))))
+    let fields = try FieldReader(
+      element.value, name: element.name,
+      keys: repeats
+        ? FaultTerms.repeating.names : FaultTerms.once.names + Grammar.actions + Grammar.modes.map(\.mode))
+    let terms = try (repeats ? FaultTerms.repeating : FaultTerms.once).read(fields)
+    let schedule = repeats ? try repeating(terms, fields, context) : try once(terms, fields, context)
+    var fault = PlannedFault(
+      id: terms.id ?? UInt32(position), name: terms.name ?? context.hosts.name(schedule), schedule: schedule)
+    fault.choiceKey = terms.choiceKey
+    return fault
   }
 
   /// Rejects faults that could begin at `heal_at` or later, for scenarios with `heal: core`.
@@ -90,98 +72,75 @@ extension ScenarioReader {
 
   // MARK: Once
 
-  private static func timed(_ fields: FieldReader, _ context: FaultContext) throws(ScenarioError)
-    -> PlannedFault.Schedule
-  {
-    let span = context.span
-    let atField = try fields.required("at")
-    let at = try atField.duration()
-    guard at < span.duration else {
+  private static func once(
+    _ terms: FaultTerms, _ fields: FieldReader, _ context: FaultContext
+  ) throws(ScenarioError) -> PlannedFault.Schedule {
+    let (span, atField, end) = (context.span, try fields.required("at"), Instant.zero + context.span.duration)
+    guard terms.at < end else {
       throw atField.mismatch(expected: "a moment before the end of the run, at \(Units.text(span.duration))")
     }
-    let lasting = fields.optional("for")
-    let length = try lasting?.positiveDuration()
-    let (action, actionField) = try action(fields, context)
-    if let name = action.fault.instantName {
-      if let lasting {
-        throw ScenarioError(
-          at: lasting.keyPlace, "\(lasting.name): \(name) is over at once; expected no 'for'")
-      }
-      return .once(at: .zero + at, until: .zero + at, action)
-    }
-    guard let length, let lasting else {
-      guard .zero + at < span.healAt else {
-        throw atField.mismatch(
-          expected:
-            "a moment before heal_at, \(Units.text(span.healAt - .zero)), "
-            + "because a fault without 'for' lasts until then"
-        )
-      }
-      try action.fault.check(lasting: span.healAt - (.zero + at), actionField, context)
-      return .once(at: .zero + at, until: span.healAt, action)
-    }
-    guard at + length <= span.duration else {
-      throw ScenarioError(
-        at: lasting.value.place,
-        "\(lasting.name): the fault would end at \(Units.text(at + length)); "
-          + "expected its end within the duration of \(Units.text(span.duration))"
+    let (action, field) = try action(fields, context)
+    if try isInstant(action, fields) { return .once(at: terms.at, until: terms.at, action) }
+    guard terms.length != nil || terms.at < span.healAt else {
+      throw atField.mismatch(
+        expected:
+          "a moment before heal_at, \(Units.text(span.healAt - .zero)), because a fault without 'for' lasts until then"
       )
     }
-    try action.fault.check(lasting: length, actionField, context)
-    return .once(at: .zero + at, until: .zero + at + length, action)
+    let until = terms.length.map { terms.at + $0 } ?? span.healAt
+    if let lasting = fields.optional("for"), until > end {
+      throw lasting.error(
+        "the fault would end at \(Spelling.moment(until)); "
+          + "expected its end within the duration of \(Units.text(span.duration))")
+    }
+    try action.fault.check(lasting: until - terms.at, field, context)
+    return .once(at: terms.at, until: until, action)
+  }
+
+  /// Whether the action is over at once. Rejects `for` if it is.
+  private static func isInstant(_ action: FaultAction, _ fields: FieldReader) throws(ScenarioError) -> Bool {
+    guard let name = action.fault.instantName else { return false }
+    guard let lasting = fields.optional("for") else { return true }
+    throw lasting.keyError("\(name) is over at once; expected no 'for'")
   }
 
   // MARK: Repeating
 
   private static func repeating(
-    _ fields: FieldReader, _ context: FaultContext
+    _ terms: FaultTerms, _ fields: FieldReader, _ context: FaultContext
   ) throws(ScenarioError) -> PlannedFault.Schedule {
-    let everyField = try fields.required("every")
-    let every = try everyField.distribution()
-    guard every.minimum >= .milliseconds(1) else {
-      throw ScenarioError(
-        at: everyField.value.place,
-        "\(everyField.name): the shortest interval is \(Units.text(every.minimum)); expected none below 1ms")
+    guard terms.every.minimum >= .milliseconds(1) else {
+      throw try fields.required("every").error(
+        "the shortest interval is \(Units.text(terms.every.minimum)); expected none below 1ms")
     }
-    let betweenField = try fields.required("between")
-    let between = try betweenField.durationRange()
-    let branchesField = try fields.required("one_of")
+    let actions = try fields.required("one_of")
     var branches: [PlannedFault.Branch] = []
-    for element in try branchesField.list("a list of actions") { branches.append(try branch(element, context)) }
-    guard !branches.isEmpty else {
-      throw ScenarioError(
-        at: branchesField.value.place, "\(branchesField.name): found an empty list; expected at least one action")
-    }
-    let end = branches.reduce(between.high) { max($0, between.high + $1.duration) }
+    for element in try actions.list("a list of actions") { branches.append(try branch(element, context)) }
+    guard !branches.isEmpty else { throw actions.error("found an empty list; expected at least one action") }
+    let (from, to) = (terms.between.lowerBound, terms.between.upperBound)
+    let end = branches.reduce(to) { max($0, to + $1.duration) }
     guard end <= context.span.duration else {
-      throw ScenarioError(
-        at: betweenField.value.place,
-        "\(betweenField.name): the last fault could end at \(Units.text(end)); "
-          + "expected its end within the duration of \(Units.text(context.span.duration))"
-      )
+      throw try fields.required("between").error(
+        "the last fault could end at \(Units.text(end)); "
+          + "expected its end within the duration of \(Units.text(context.span.duration))")
     }
     return .repeating(
       PlannedFault.Nemesis(
-        every: every, from: .zero + between.low, to: .zero + between.high, branches: branches,
-        swarms: try fields.optional("swarm")?.flag() ?? false,
-        oneAtATime: try fields.optional("one_at_a_time")?.flag() ?? false))
+        every: terms.every, from: .zero + from, to: .zero + to, branches: branches, swarms: terms.swarms,
+        oneAtATime: terms.oneAtATime))
   }
 
   private static func branch(_ element: Field, _ context: FaultContext) throws(ScenarioError) -> PlannedFault.Branch
   {
-    let fields = try FieldReader(element.value, name: element.name, keys: Grammar.branch)
-    let (action, actionField) = try action(fields, context)
-    let weight = try fields.optional("weight")?.integer(in: 1...1_000_000) ?? 1
-    if let name = action.fault.instantName {
-      if let lasting = fields.optional("for") {
-        throw ScenarioError(
-          at: lasting.keyPlace, "\(lasting.name): \(name) is over at once; expected no 'for'")
-      }
-      return PlannedFault.Branch(action: action, duration: .zero, weight: weight)
+    let keys = FaultTerms.branch.names + Grammar.actions + Grammar.modes.map(\.mode)
+    let fields = try FieldReader(element.value, name: element.name, keys: keys)
+    let (terms, (action, field)) = (try FaultTerms.branch.read(fields), try action(fields, context))
+    if try isInstant(action, fields) {
+      return PlannedFault.Branch(action: action, duration: .zero, weight: terms.weight)
     }
     let duration = try fields.required("for").positiveDuration()
-    try action.fault.check(lasting: duration, actionField, context)
-    return PlannedFault.Branch(action: action, duration: duration, weight: weight)
+    try action.fault.check(lasting: duration, field, context)
+    return PlannedFault.Branch(action: action, duration: duration, weight: terms.weight)
   }
 
   // MARK: Actions

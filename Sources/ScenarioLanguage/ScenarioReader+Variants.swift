@@ -6,8 +6,7 @@ extension ScenarioReader {
   static func readVariants(_ field: Field?, of program: inout Scenario.ProgramChoice) throws(ScenarioError) {
     guard let field else { return }
     guard let section = program.kind.variantProperty?.key else {
-      throw ScenarioError(
-        at: field.keyPlace, "\(field.name): the program '\(program.name)' has no variants; remove them")
+      throw field.keyError("the program '\(program.name)' has no variants; remove them")
     }
     let expected = "a map of names and settings, such as {eager: {raft: {heartbeat: 20ms}}}"
     guard case .map(let entries) = field.value.content, !entries.isEmpty else {

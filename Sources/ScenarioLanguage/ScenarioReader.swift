@@ -10,9 +10,7 @@ package enum ScenarioReader {
   /// Reads a scenario from a file.
   ///
   /// - Throws: the first problem with the file, which may be that it cannot be read.
-  package static func read(path: String) throws(ScenarioError) -> Scenario {
-    try read(path: path, settings: [])
-  }
+  package static func read(path: String) throws(ScenarioError) -> Scenario { try read(path: path, settings: []) }
 
   /// Reads a scenario from a file. The parameters are those of `read(text:file:settings:takePoint:takeFormerName:)`.
   package static func read(

@@ -6,39 +6,31 @@ import World
 extension ScenarioSchema {
   /// One fixed choice, or several for the same subject.
   static var choice: SchemaValue {
-    ["anyOf": .list([message, node, fault, operation])]
-  }
-
-  private static let number = integer(0...Int.max, "The number of earlier choices of this kind. The default is 0.")
-
-  private static var message: SchemaValue {
     let host: SchemaValue = ["type": "string"]
-    return map(
-      "A random choice for a message.", required: ["message", "from", "to"],
-      [
-        ("message", ["enum": .words(Scenario.programs.flatMap { $0.messageKinds })]),
-        ("from", host), ("to", host), ("number", number),
-      ] + words(NamedChoice.Words.message))
-  }
-
-  private static var node: SchemaValue {
-    map(
-      "A random choice for a process or its disk.", required: ["node"],
-      [("node", ["type": "string"]), ("number", number)]
-        + words(Scenario.programs.flatMap { $0.lengths } + NamedChoice.Words.node))
-  }
-
-  private static var fault: SchemaValue {
-    map(
-      "A random choice for a fault.", required: ["fault"],
-      [("fault", integer(1...4_000_000_000, "The id of the fault.")), ("number", number)]
-        + words(NamedChoice.Words.fault))
-  }
-
-  private static var operation: SchemaValue {
-    map(
-      "A random choice for an operation of the workload.", required: ["operation"],
-      [("operation", integer(0...Int.max, "The number of the operation."))] + words(NamedChoice.Words.operation))
+    let number = integer(0...Int.max, "The number of earlier choices of this kind. The default is 0.")
+    let kinds: SchemaValue = ["enum": .words(Scenario.programs.flatMap { $0.messageKinds })]
+    func about(
+      _ what: String, _ keys: [(key: String, value: SchemaValue)], _ purposes: [Purpose]
+    ) -> SchemaValue {
+      map(
+        "A random choice for \(what).", required: keys.map(\.key).filter { $0 != "number" }, keys + words(purposes))
+    }
+    return [
+      "anyOf": [
+        about(
+          "a message", [("message", kinds), ("from", host), ("to", host), ("number", number)],
+          NamedChoice.Words.message),
+        about(
+          "a process or its disk", [("node", host), ("number", number)],
+          Scenario.programs.flatMap { $0.lengths } + NamedChoice.Words.node),
+        about(
+          "a fault", [("fault", integer(1...4_000_000_000, "The id of the fault.")), ("number", number)],
+          NamedChoice.Words.fault),
+        about(
+          "an operation of the workload", [("operation", integer(0...Int.max, "The number of the operation."))],
+          NamedChoice.Words.operation),
+      ]
+    ]
   }
 
   private static func words(_ purposes: [Purpose]) -> [(key: String, value: SchemaValue)] {

@@ -49,74 +49,7 @@ extension ScenarioSchema {
           map("Random live nodes.", required: ["random"], [("random", integer(1...10_000, "How many nodes."))]),
         ],
       ],
-      "timedFault": fault(
-        "A fault that is injected once.", required: ["at"],
-        common + [
-          ("at", reference("duration", "When the fault begins, counted from the start of the run.")),
-          ("for", reference("duration", "How long the fault lasts. By default it lasts until heal_at.")),
-        ] + actions),
-      "repeatingFault": map(
-        "A fault that is injected repeatedly, each time with one of several actions.",
-        required: ["every", "between", "one_of"],
-        common + [
-          ("every", reference("distribution", "The time from one injection to the next, at least 1ms.")),
-          ("between", reference("range", "The period in which all injections begin.")),
-          (
-            "swarm",
-            [
-              "type": "boolean", "default": false,
-              "description": "Whether each seed leaves out some actions, so that the others are not disturbed.",
-            ]
-          ),
-          (
-            "one_at_a_time",
-            [
-              "type": "boolean", "default": false,
-              "description": "Whether an injection is skipped if the previous one is still active.",
-            ]
-          ),
-          (
-            "one_of",
-            [
-              "type": "array", "minItems": 1,
-              "description": "The actions. Each injection uses one of them, which is drawn by weight.",
-              "items": fault(
-                "An action and how long it lasts.", required: [],
-                [
-                  ("for", reference("duration", "How long it lasts. Not for instant actions such as restart.")),
-                  ("weight", integer(1...1_000_000, "The relative probability of this action. The default is 1.")),
-                ] + actions),
-            ]
-          ),
-        ]),
-    ]
-  }
-
-  private static var common: [(key: String, value: SchemaValue)] {
-    [
-      (
-        "id",
-        integer(
-          1...4_000_000_000,
-          "The number that identifies the fault's random choices. The default is its position in the list, from 1.")
-      ),
-      (
-        "name",
-        [
-          "type": "string", "minLength": 1, "maxLength": 200,
-          "description": "The name of the fault in reports. The default describes the fault.",
-        ]
-      ),
-      (
-        "choices_of",
-        map(
-          "Only with at. The fault makes the same random choices as one injection of another fault.",
-          required: ["fault", "number"],
-          [
-            ("fault", integer(1...4_000_000_000, "The id of the fault.")),
-            ("number", integer(0...Int(UInt32.max), "The number of the other fault's injection, counted from 0.")),
-          ])
-      ),
+      "timedFault": fault(FaultTerms.once), "repeatingFault": FaultTerms.repeating.schema,
     ]
   }
 
@@ -129,10 +62,13 @@ extension ScenarioSchema {
     return Section("", kind.blank) { keys }.properties(hasDefaults: false)
   }
 
-  private static func fault(
-    _ description: String, required: [String], _ properties: [(key: String, value: SchemaValue)]
-  ) -> SchemaValue {
-    oneOf(Grammar.actions, in: map(description, required: required, properties))
+  /// A map with one of the actions beside the keys of a section.
+  static func fault(_ section: Section<FaultTerms>) -> SchemaValue {
+    oneOf(
+      Grammar.actions,
+      in: map(
+        section.explanation, required: section.keys.filter(\.isRequired).map(\.name),
+        section.properties(hasDefaults: false) + actions))
   }
 
   private static var distribution: SchemaValue {

@@ -83,20 +83,3 @@ extension ScenarioWriter {
     }
   }
 }
-
-extension Spelling {
-  /// Returns the keys of a fault that happens once, without default values, to be written on one line.
-  static func brief(
-    _ fault: PlannedFault, position: Int, _ at: Instant, _ until: Instant, _ action: FaultAction, _ hosts: Hosts
-  ) -> Pairs {
-    var pairs: Pairs = [("at", moment(at))]
-    if until > at { pairs.append(("for", Units.text(until - at))) }
-    pairs += action.fault.written(FaultContext(hosts: hosts)).filter { !($0.key == "hold" && $0.value == "false") }
-    if fault.id != UInt32(position + 1) { pairs.append(("id", "\(fault.id)")) }
-    if fault.name != hosts.name(fault.schedule) { pairs.append(("name", quoted(fault.name))) }
-    if let choiceKey = fault.choiceKey {
-      pairs.append(("choices_of", "{fault: \(choiceKey.fault), number: \(choiceKey.number)}"))
-    }
-    return pairs
-  }
-}

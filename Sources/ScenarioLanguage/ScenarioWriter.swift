@@ -120,36 +120,41 @@ private struct Lines {
     open("faults")
     let context = FaultContext(hosts: hosts)
     for (position, fault) in faults.enumerated() {
-      if isBrief, case .once(let at, let until, let action) = fault.schedule {
-        item(Spelling.map(Spelling.brief(fault, position: position, at, until, action, hosts)), level: 1)
-        continue
-      }
-      item("id: \(fault.id)", level: 1)
-      add("name", Spelling.quoted(fault.name), level: 2)
-      if let choiceKey = fault.choiceKey {
-        add("choices_of", "{fault: \(choiceKey.fault), number: \(choiceKey.number)}", level: 2)
-      }
+      var terms = FaultTerms(id: fault.id, name: fault.name, choiceKey: fault.choiceKey)
       switch fault.schedule {
       case .once(let at, let until, let action):
-        add("at", Spelling.moment(at), level: 2)
-        if until > at { add("for", Units.text(until - at), level: 2) }
-        for (key, value) in action.fault.written(context) { add(key, value, level: 2) }
+        (terms.at, terms.length) = (at, until > at ? until - at : nil)
+        let action = action.fault.written(context)
+        guard isBrief else {
+          item(FaultTerms.once.write(terms) + action)
+          continue
+        }
+        // On one line, without default values, and beginning with the time.
+        if fault.id == UInt32(position + 1) { terms.id = nil }
+        if fault.name == hosts.name(fault.schedule) { terms.name = nil }
+        let pairs = FaultTerms.once.write(terms)
+        let isTime = { (pair: (key: String, value: String)) in pair.key == "at" || pair.key == "for" }
+        let shown = action.filter { !($0.key == "hold" && $0.value == "false") }
+        item(Spelling.map(pairs.filter(isTime) + shown + pairs.filter { !isTime($0) }), level: 1)
       case .repeating(let nemesis):
-        add("every", Spelling.distribution(nemesis.every), level: 2)
-        add("between", Spelling.list([Spelling.moment(nemesis.from), Spelling.moment(nemesis.to)]), level: 2)
-        add("swarm", "\(nemesis.swarms)", level: 2)
-        add("one_at_a_time", "\(nemesis.oneAtATime)", level: 2)
+        (terms.every, terms.between) = (nemesis.every, (nemesis.from - .zero)..<(nemesis.to - .zero))
+        (terms.swarms, terms.oneAtATime) = (nemesis.swarms, nemesis.oneAtATime)
+        item(FaultTerms.repeating.write(terms))
         open("one_of", level: 2)
         for branch in nemesis.branches {
-          let lasting = branch.duration > .zero ? [("for", Units.text(branch.duration))] : []
-          let words = branch.action.fault.written(context) + lasting + [("weight", "\(branch.weight)")]
-          item(Spelling.map(words), level: 3)
+          let terms = FaultTerms(length: branch.duration > .zero ? branch.duration : nil, weight: branch.weight)
+          item(Spelling.map(branch.action.fault.written(context) + FaultTerms.branch.write(terms)), level: 3)
         }
       }
     }
   }
 
-  /// Writes the fixed choices; nothing if there are none.
+  /// An element of a list, with a line for each key.
+  private mutating func item(_ pairs: Spelling.Pairs) {
+    item("\(pairs[0].key): \(pairs[0].value)", level: 1)
+    for (key, value) in pairs.dropFirst() { add(key, value, level: 2) }
+  }
+
   mutating func choices(_ choices: [NamedChoice]) {
     guard !choices.isEmpty else { return }
     open("choices")
@@ -158,36 +163,6 @@ private struct Lines {
 
   mutating func expectations(_ expectations: [Scenario.Expectation]) {
     open("expect")
-    for expectation in expectations {
-      switch expectation {
-      case .safety: item("safety", level: 1)
-      case .linearizable(let budget): item("{linearizable: {budget: \(budget)}}", level: 1)
-      case .readYourWrites: item("read_your_writes", level: 1)
-      case .monotonicReads: item("monotonic_reads", level: 1)
-      case .monotonicWrites: item("monotonic_writes", level: 1)
-      case .committedReads: item("committed_reads", level: 1)
-      case .sometimes(let marks):
-        item("{sometimes: \(Spelling.list(marks.map(\.name)))}", level: 1)
-      case .recovers(let within, let operations):
-        item(
-          Spelling.map([("recovers", Spelling.map([("within", Units.text(within))] + Spelling.of(operations)))]),
-          level: 1)
-      case .converges(let within): item("{converges: {within: \(Units.text(within))}}", level: 1)
-      case .heals(let kinds, let within):
-        item("{heals: {kinds: \(Spelling.list(kinds)), within: \(Units.text(within))}}", level: 1)
-      case .measure(let bound):
-        let value =
-          switch bound.bound {
-          case .count(let count): "\(count)"
-          case .duration(let duration): Units.text(duration)
-          case .share(let share): Units.text(share)
-          }
-        let measure = "\(bound.measure.name).\(bound.statistic.rawValue)"
-        item(
-          Spelling.map(
-            [("measure", measure)] + Spelling.of(bound.operations) + [(bound.direction.rawValue, value)]),
-          level: 1)
-      }
-    }
+    for expectation in expectations { item(ExpectationTerms.text(expectation), level: 1) }
   }
 }

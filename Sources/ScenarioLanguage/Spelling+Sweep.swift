@@ -3,7 +3,7 @@ import Scenarios
 
 extension Spelling {
   /// Returns any part of a scenario as YAML on one line.
-  static func flow(_ tree: Tree) -> String {
+  package static func flow(_ tree: Tree) -> String {
     if tree.isNothing { return "null" }
     return switch tree.content {
     case .text(let text, let plain): plain && isPlain(text) ? text : quoted(text)

@@ -4,11 +4,6 @@ import Scenarios
 import World
 
 extension Spelling {
-  /// Returns the key `of`, or nothing for all operations.
-  static func of(_ operations: Scenario.Operations) -> Pairs {
-    operations == .all ? [] : [("of", operations.rawValue)]
-  }
-
   static func choice(_ choice: NamedChoice, _ hosts: Hosts) -> Pairs {
     var pairs: Pairs
     switch choice.subject {

@@ -208,9 +208,7 @@ extension Format<[UInt64]> {
             $0 != kind && $0 != .get && weights[Int($0.rawValue)] > 0
           }
           guard let other else { continue }
-          throw ScenarioError(
-            at: field.value.place,
-            "\(field.name): '\(kind.name)' goes with 'get' alone; found it beside '\(other.name)'")
+          throw field.error("'\(kind.name)' goes with 'get' alone; found it beside '\(other.name)'")
         }
         return weights
       },

@@ -28,11 +28,6 @@ package struct SweepPlan: Hashable, Sendable {
     package let key: String
     package let value: String
 
-    package init(key: String, value: String) {
-      self.key = key
-      self.value = value
-    }
-
     package var text: String { "\(key)=\(value)" }
   }
 

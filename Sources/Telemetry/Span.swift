@@ -43,9 +43,7 @@ public struct StaticText: Hashable, @unchecked Sendable, ExpressibleByStringLite
   private let start: UnsafePointer<UInt8>
   public let count: Int
 
-  public init(stringLiteral text: StaticString) {
-    (start, count) = (text.utf8Start, text.utf8CodeUnitCount)
-  }
+  public init(stringLiteral text: StaticString) { (start, count) = (text.utf8Start, text.utf8CodeUnitCount) }
 
   /// Keeps a copy of `text` in memory for ever. It is for the few names that are only known when the program runs.
   public init(keeping text: String) {
@@ -82,9 +80,7 @@ public struct Attribute: Hashable, Sendable {
     self.value = value
   }
 
-  public init(_ name: StaticText, _ value: UInt64) {
-    self.init(name, .integer(Int64(clamping: value)))
-  }
+  public init(_ name: StaticText, _ value: UInt64) { self.init(name, .integer(Int64(clamping: value))) }
 }
 
 /// The parent of a new span.

@@ -47,9 +47,7 @@ extension LineReader {
   mutating func selection() throws(ScriptError) -> Selection {
     var selection = Selection()
     while next.text.first == "m", let number = Self.whole(next.text.dropFirst()), next.kind == .word {
-      guard !selection.numbers.contains(number) else {
-        throw ScriptError(at: next, expected: "each message once")
-      }
+      guard !selection.numbers.contains(number) else { throw ScriptError(at: next, expected: "each message once") }
       selection.numbers.append(number)
       _ = take()
     }

@@ -11,9 +11,7 @@ package enum Gates {
   /// The significance level of a single test, with which all of them together reach `confidence` (Šidák correction).
   ///
   /// - Parameter comparisons: the number of tests, at least one.
-  package static func level(of comparisons: Int) -> Double {
-    1 - pow(confidence, 1 / Double(comparisons))
-  }
+  package static func level(of comparisons: Int) -> Double { 1 - pow(confidence, 1 / Double(comparisons)) }
 
   /// The two-sided p-value of the exact binomial test for `part` split votes among `whole`, if their probability is
   /// known.

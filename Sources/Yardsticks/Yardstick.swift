@@ -1,3 +1,4 @@
+import Language
 import Primitives
 import Scenarios
 
@@ -63,10 +64,7 @@ package struct Yardstick: Sendable {
     package var splitVote: SplitVote?
 
     package init(distance: Ratio? = nil, mean: Ratio? = nil, median: Ratio? = nil, splitVote: SplitVote? = nil) {
-      self.distance = distance
-      self.mean = mean
-      self.median = median
-      self.splitVote = splitVote
+      (self.distance, self.mean, self.median, self.splitVote) = (distance, mean, median, splitVote)
     }
 
     package enum SplitVote: String, Hashable, Sendable, CaseIterable {
@@ -82,10 +80,7 @@ package struct Yardstick: Sendable {
     /// Each mean must be more than `factor` times the one before it.
     package var factor: UInt64
 
-    package init(cases: [Int], factor: UInt64) {
-      self.cases = cases
-      self.factor = factor
-    }
+    package init(cases: [Int], factor: UInt64) { (self.cases, self.factor) = (cases, factor) }
   }
 
   package var name: String
@@ -98,4 +93,20 @@ package struct Yardstick: Sendable {
 
   /// The number of statistical tests for each range of seeds.
   package var splitVoteCases: Int { cases.count { $0.gate.splitVote != nil } }
+}
+
+extension Yardstick.Gate {
+  static let keys = Section("The permitted differences from the published results.", Yardstick.Gate()) {
+    Key("ks", \.distance, .share, "Between the two distribution functions, at the published quantiles.")
+    Key("mean", \.mean, .share, "Of the mean election time.")
+    Key("median", \.median, .share, "Of the median election time.")
+    Key("split_vote", \.splitVote, .word, "The expected share of split votes.")
+  }
+}
+
+extension Format<Ratio> {
+  fileprivate static let share = percentage.checked { share, field throws(ScenarioError) in
+    guard share == .one || share.isZero else { return }
+    throw field.mismatch(expected: "a share above 0 % and below 100 %")
+  }
 }

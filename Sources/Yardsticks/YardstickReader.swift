@@ -10,7 +10,6 @@ package enum YardstickReader {
   ]
   private static let caseKeys = ["name", "scenario", "set", "published", "gate", "holds"]
   private static let publishedKeys = ["mean", "quantiles", "split_vote", "of"]
-  private static let gateKeys = ["ks", "mean", "median", "split_vote"]
 
   /// Reads a yardstick. The file may also be a scenario; then its share of split first votes is compared with the
   /// formula.
@@ -30,7 +29,9 @@ package enum YardstickReader {
     }
     let fields = try FieldReader(tree, name: "", keys: top, whole: "the yardstick")
     _ = try fields.required("yardstick").integer(in: 1...1)
-    let shared = try fields.optional("gate").map(gate) ?? Yardstick.Gate()
+    let shared =
+      try fields.optional("gate").map { field throws(ScenarioError) in try Yardstick.Gate.keys.read(field) }
+      ?? .init()
     var cases: [Yardstick.Case] = []
     let home = folder(of: path)
     for element in try fields.required("cases").list("a list of cases") {
@@ -100,7 +101,7 @@ package enum YardstickReader {
       guard case .map(let entries) = set.value.content else {
         throw set.mismatch(expected: "settings, such as {cluster.nodes: 7}")
       }
-      settings = entries.map { ($0.key, flow($0.value)) }
+      settings = entries.map { ($0.key, Spelling.flow($0.value)) }
     }
     // What is wrong with the file's own settings is reported in the file, and not at `--set`.
     var scenario: Scenario
@@ -119,7 +120,9 @@ package enum YardstickReader {
     var read = Yardstick.Case(
       name: name, path: normal(path), settings: settings + extra, scenario: scenario)
     read.published = try fields.optional("published").map(published) ?? .init()
-    read.gate = try fields.optional("gate").map(gate) ?? shared
+    read.gate =
+      try fields.optional("gate").map { field throws(ScenarioError) in try Yardstick.Gate.keys.read(field) }
+      ?? shared
     if let holds = fields.optional("holds") {
       let word = try holds.word(of: ["true", "false", "reported"])
       read.holds = word == "reported" ? nil : word == "true"
@@ -211,21 +214,6 @@ package enum YardstickReader {
     }
   }
 
-  private static func gate(_ field: Field) throws(ScenarioError) -> Yardstick.Gate {
-    let fields = try FieldReader(field.value, name: field.name, keys: gateKeys)
-    func below(_ key: String) throws(ScenarioError) -> Ratio? {
-      guard let field = fields.optional(key) else { return nil }
-      let share = try field.percentage()
-      guard share != .one, !share.isZero else {
-        throw field.mismatch(expected: "a share above 0 % and below 100 %")
-      }
-      return share
-    }
-    return Yardstick.Gate(
-      distance: try below("ks"), mean: try below("mean"), median: try below("median"),
-      splitVote: try fields.optional("split_vote")?.word(Yardstick.Gate.SplitVote.self))
-  }
-
   private static func orders(_ field: Field?, _ cases: [Yardstick.Case]) throws(ScenarioError) -> [Yardstick.Order]
   {
     var orders: [Yardstick.Order] = []
@@ -262,15 +250,6 @@ package enum YardstickReader {
       }
     }
     return parts.joined(separator: "/")
-  }
-
-  /// Returns a value as it is written on the command line after `--set key=`.
-  private static func flow(_ tree: Tree) -> String {
-    switch tree.content {
-    case .text(let text, let plain): plain ? text : Spelling.quoted(text)
-    case .list(let elements): Spelling.list(elements.map(flow))
-    case .map(let entries): Spelling.map(entries.map { ($0.key, flow($0.value)) })
-    }
   }
 }
 

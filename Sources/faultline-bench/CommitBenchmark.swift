@@ -69,9 +69,7 @@ struct CommitBenchmark: BenchmarkGroup {
     guard let raft = scenario.cluster.raft else {
       throw ReferenceError(message: "the benchmark's scenario is one of raft-kv")
     }
-    if checked {
-      return try run(raft.simulation(of: scenario, seed: 1), scenario.duration)
-    }
+    if checked { return try run(raft.simulation(of: scenario, seed: 1), scenario.duration) }
     let plan = raft.plan(scenario, seed: 1, .off)
     return try run(Simulation(plan, checker: NoChecker<RaftKV>()), scenario.duration)
   }

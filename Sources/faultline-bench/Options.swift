@@ -1,61 +1,65 @@
-/// The options of the command line.
-struct Options {
-  enum Format: String { case text, json }
+import ArgumentParser
+import Foundation
 
+/// The command line, which measures the selected rows.
+struct Options: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "faultline bench", abstract: "Measure how fast this program is.",
+    discussion: "Values are costs in CPU time. A ratio above 1 is faster than the reference.")
+
+  enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
+
+  @Option(help: "Print a table, or one JSON object for each row.")
   var format = Format.text
-  /// The rows to measure, by name or by a prefix that ends before a slash; all if empty.
+
+  @Option(
+    help: ArgumentHelp("Measure this row, or the rows that begin with NAME/; may be repeated.", valueName: "name"))
   var only: [String] = []
+
+  @Option(help: "How often each side runs; medians are printed.")
   var runs = 7
-  /// The path of the reference program's source; if nil, it is searched for in the folders above the executable.
+
+  @Option(
+    help: ArgumentHelp("The source of the C++ reference; by default that of this package.", valueName: "file"))
   var referenceSource: String?
-  var wantsHelp = false
 
-  static let help = """
-    usage: faultline-bench [--format text|json] [--only NAME]... [--runs N] [--reference-source FILE]
+  private static var groups: [any BenchmarkGroup] {
+    [
+      EventQueueBenchmark(), DigestBenchmark(), SimulationBenchmark(), CommitBenchmark(), SnapshotBenchmark(),
+      MeshBenchmark(), GuestBenchmark(), LinearizabilityBenchmark(),
+    ]
+  }
 
-      --format text|json        a table (default), or one JSON object a row
-      --only NAME               the row NAME, or rows that begin with NAME/; may be repeated
-      --runs N                  runs of each side, from 1 to 1000 (default 7); medians are reported
-      --reference-source FILE   the C++ yardstick (default: Reference/priority_queue.cpp of the package)
-      --help                    this text
-
-    Values are costs in CPU time; a ratio above 1 is faster than the reference.
-    """
-
-  init(_ arguments: [String]) throws(UsageError) {
-    var rest = arguments[...]
-    while let argument = rest.popFirst() {
-      switch argument {
-      case "--help", "-h": wantsHelp = true
-      case "--format":
-        let value = try Self.value(of: argument, from: &rest)
-        guard let format = Format(rawValue: value) else {
-          throw UsageError("--format is text or json, not '\(value)'")
-        }
-        self.format = format
-      case "--only": only.append(try Self.value(of: argument, from: &rest))
-      case "--runs":
-        let value = try Self.value(of: argument, from: &rest)
-        guard let runs = Int(value), (1...1000).contains(runs) else {
-          throw UsageError("--runs is a number from 1 to 1000, not '\(value)'")
-        }
-        self.runs = runs
-      case "--reference-source": referenceSource = try Self.value(of: argument, from: &rest)
-      default: throw UsageError("unknown option '\(argument)'")
-      }
+  private var selected: [(group: any BenchmarkGroup, row: String)] {
+    func isSelected(_ row: String) -> Bool {
+      only.isEmpty || only.contains { row == $0 || row.hasPrefix($0 + "/") }
+    }
+    return Self.groups.flatMap { group in
+      (group.rows.filter(isSelected) + group.longRows.filter(only.contains)).map { (group, $0) }
     }
   }
 
-  func selects(_ row: String) -> Bool { only.isEmpty || only.contains { row == $0 || row.hasPrefix($0 + "/") } }
-
-  private static func value(of option: String, from rest: inout ArraySlice<String>) throws(UsageError) -> String {
-    guard let value = rest.popFirst() else { throw UsageError("\(option) needs a value") }
-    return value
+  func validate() throws {
+    guard (1...1000).contains(runs) else {
+      throw ValidationError("--runs is a number from 1 to 1000; found \(runs)")
+    }
+    guard !selected.isEmpty else {
+      throw ValidationError("no benchmark begins with '\(only.joined(separator: "', '"))'")
+    }
   }
-}
 
-/// An error in the arguments.
-struct UsageError: Error {
-  let message: String
-  init(_ message: String) { self.message = message }
+  func run() throws {
+    let table = Table(format: format)
+    table.printHeader()
+    do {
+      for (group, row) in selected {
+        try table.printRow(group.measure(row, options: self))
+        // Shows the row while the next one is being measured.
+        fflush(nil)
+      }
+    } catch let error as ReferenceError {
+      complain(error.message)
+      throw ExitCode(70)
+    }
+  }
 }

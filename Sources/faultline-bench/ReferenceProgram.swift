@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 
 /// A reference program in C++, which is compiled when the benchmark starts, and runs as a separate process.
@@ -51,18 +52,10 @@ struct ReferenceProgram {
 
   @discardableResult
   private static func run(_ arguments: [String]) throws -> String {
-    let process = Process()
-    process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-    process.arguments = arguments
-    let output = Pipe()
-    process.standardOutput = output
-    try process.run()
-    let data = output.fileHandleForReading.readDataToEndOfFile()
-    process.waitUntilExit()
-    guard process.terminationStatus == 0 else {
-      throw ReferenceError(message: "\(arguments[0]) failed with status \(process.terminationStatus)")
-    }
-    return String(decoding: data, as: UTF8.self)
+    let program = try ChildProcess(["/usr/bin/env"] + arguments)
+    let output = program.rest()
+    guard program.wait().status == 0 else { throw ReferenceError(message: "\(arguments[0]) failed") }
+    return output
   }
 }
 

@@ -153,9 +153,7 @@ struct MutantsTests {
       try Data("let four = 4\n".utf8).write(to: URL(fileURLWithPath: "\(folder)/Sources/Raft/A.swift"))
       let misfit = try toy.mutants()
       #expect(misfit.status == 65)
-      #expect(
-        misfit.errors.contains(
-          "toy.patch:8: found 'let four = 4' at Sources/Raft/A.swift:1; expected 'let four = 2 + 2'"))
+      #expect(misfit.errors.contains("toy.patch: patch failed: Sources/Raft/A.swift:1; expected"))
       #expect(!FileManager.default.fileExists(atPath: "\(folder)/.build/mutants"))
     }
     #expect(try Tool.run("mutants", "--seeds", "0").status == 64)

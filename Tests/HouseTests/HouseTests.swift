@@ -42,10 +42,10 @@ struct HouseTests {
       "Experiments": experiments.union(["ScenarioLanguage"]),
       "Reports": ["Primitives", "Telemetry", "Node", "World", "Histories", "Outcomes"],
       "Pages": ["Primitives", "World", "Outcomes", "Reports"],
-      "Results": ["Primitives", "World", "Outcomes", "Reports"],
+      "Results": ["Primitives", "World", "Outcomes", "Reports", "Pages"],
       // Published experiments are about Raft.
       "Yardsticks": experiments.union(["RaftKVProgram", "ScenarioLanguage", "Experiments", "Reports", "Results"]),
-      "Mutants": ["Primitives"],
+      "Mutants": ["Primitives", "Experiments"],
       "Faultline": experiments.union(["HostedProgram", "ScenarioLanguage", "Experiments", "Reports", "Pages"]),
       "FaultlineTesting": ["Faultline"],
     ]

@@ -39,9 +39,9 @@ struct OwnMutantTests {
     #expect(mutant.id == id && mutant.sentence.hasSuffix("."))
     #expect(mutant.fault != nil || mutant.oracle != nil)
     let sources = try WorkTree(home: Package.root).sources()
-    let planted = try WorkTree.planted(mutant, in: sources)
+    let planted = try mutant.planted(in: sources)
     let changed = sources.keys.filter { planted[$0] != sources[$0] }
-    #expect(Set(changed) == Set(mutant.changes.map(\.path)) && planted.count == sources.count)
+    #expect(Set(changed) == Set(mutant.paths) && planted.count == sources.count)
     let isOfRaft = changed.allSatisfy { path in
       ["Raft", "RaftHosting", "Programs"].contains { path.hasPrefix("Sources/\($0)/") }
     }
@@ -54,16 +54,25 @@ struct OwnMutantTests {
     #expect(mutants.count >= 25)
     let sources = try WorkTree(home: Package.root).sources()
     for mutant in mutants {
-      let changed = mutant.changes.flatMap(\.hunks).reduce(0) { $0 + $1.new.difference(from: $1.old).count }
-      #expect((1...12).contains(changed), "\(mutant.id) changes \(changed) lines")
-      for change in mutant.changes {
-        // The line numbers in the patch are those of the current sources.
-        let lines = sources[change.path]!.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-        for hunk in change.hunks {
-          let isFresh = lines.dropFirst(hunk.start - 1).starts(with: hunk.old)
-          #expect(isFresh, "\(mutant.path): line \(hunk.start) of \(change.path) has moved")
+      var (file, changed) = ([Substring](), 0)
+      // The next line of the file that the patch names.
+      var next = 0
+      for line in mutant.text.split(separator: "\n", omittingEmptySubsequences: false).drop(while: {
+        !$0.hasPrefix("--- ")
+      }) {
+        if line.hasPrefix("+++ b/") {
+          file = sources[String(line.dropFirst(6))]!.split(separator: "\n", omittingEmptySubsequences: false)
+        } else if line.hasPrefix("@@ -") {
+          next = Int(line.dropFirst(4).prefix { $0.isNumber })! - 1
+        } else if line.hasPrefix(" ") || line.hasPrefix("-"), !line.hasPrefix("--- ") {
+          #expect(file[next] == line.dropFirst(), "\(mutant.path): line \(next + 1) has moved")
+          next += 1
+        }
+        if line.hasPrefix("+") != line.hasPrefix("-"), !line.hasPrefix("+++ "), !line.hasPrefix("--- ") {
+          changed += 1
         }
       }
+      #expect((1...12).contains(changed), "\(mutant.id) changes \(changed) lines")
     }
   }
 
@@ -95,78 +104,43 @@ struct PatchTests {
     """
   static let file = "one\ntwo\nthree\nfour\nfive\n"
 
-  private func mutant(_ text: String) throws -> Mutant { try PatchReader.read(text, path: "p/x.patch") }
-
-  private func plant(_ diff: String, into text: String) throws -> String {
-    let mutant = try mutant(Self.header + diff)
-    return try mutant.plant(mutant.changes[0], into: text)
+  private func plant(into text: String) throws -> String? {
+    try Mutant(Self.header + Self.diff, path: "p/x.patch").planted(in: ["Sources/Raft/A.swift": text]).values.first
   }
 
-  @Test("The reader returns all fields and hunks of a patch")
+  @Test("The reader returns all fields of a patch")
   func reading() throws {
-    let mutant = try mutant(
-      "id: x\nsentence: A: b.\nsource: y#1\nkind: liveness\nfault: crash\noracle: z\n" + Self.diff)
+    let mutant = try Mutant(
+      "id: x\nsentence: A: b.\nsource: y#1\nkind: liveness\nfault: crash\noracle: z\n" + Self.diff,
+      path: "p/x.patch")
     #expect(mutant.sentence == "A: b." && mutant.source == "y#1" && mutant.kind == .liveness)
-    #expect(mutant.fault == "crash" && mutant.oracle == "z")
-    let hunk = FileChange.Hunk(line: 9, start: 2, old: ["two", "three", "four"], new: ["two", "THREE", "four"])
-    #expect(mutant.changes == [FileChange(path: "Sources/Raft/A.swift", hunks: [hunk])])
+    #expect(mutant.fault == "crash" && mutant.oracle == "z" && mutant.paths == ["Sources/Raft/A.swift"])
   }
 
-  @Test("A hunk applies at its line number, or where its lines have moved to")
+  @Test("A patch applies at its line numbers, or where its lines have moved to")
   func planting() throws {
-    #expect(try plant(Self.diff, into: Self.file) == "one\ntwo\nTHREE\nfour\nfive\n")
-    #expect(try plant(Self.diff, into: "new\nnew\n" + Self.file) == "new\nnew\none\ntwo\nTHREE\nfour\nfive\n")
-    #expect(try plant(Self.diff, into: "two\nthree\nfour\n") == "two\nTHREE\nfour\n")
+    #expect(try plant(into: Self.file) == "one\ntwo\nTHREE\nfour\nfive\n")
+    #expect(try plant(into: "new\nnew\n" + Self.file) == "new\nnew\none\ntwo\nTHREE\nfour\nfive\n")
   }
 
-  @Test("The position of a second hunk accounts for the lines that the first one adds")
-  func twoHunks() throws {
-    let file = (1...40).map { "\($0)" }.joined(separator: "\n") + "\n"
-    let diff = """
-      --- a/Sources/Raft/A.swift
-      +++ b/Sources/Raft/A.swift
-      @@ -3,2 +3,4 @@
-       3
-      +a
-      +b
-       4
-      @@ -30,3 +32,2 @@
-       30
-      -31
-       32
-
-      """
-    let planted = try plant(diff, into: file)
-    #expect(planted.contains("3\na\nb\n4\n") && planted.contains("30\n32\n"))
-    #expect(planted.split(separator: "\n").count == 41)
-  }
-
-  @Test("A hunk that does not apply is reported with the expected line and the line found")
+  @Test("A patch that does not apply is reported with its file and line")
   func misfit() {
-    let error = #expect(throws: PatchError.self) { try plant(Self.diff, into: "one\ntwo\nthird\nfour\n") }
-    #expect(
-      error.map { "\($0)" } == "p/x.patch:8: found 'third' at Sources/Raft/A.swift:3; expected 'three'")
+    let error = #expect(throws: MutantError.self) { try plant(into: "one\ntwo\nthird\nfour\n") }
+    #expect(error?.description.contains("p/x.patch: patch failed: Sources/Raft/A.swift:2") == true)
   }
 
   @Test(
-    "An invalid patch is rejected with the line number of the error",
+    "An invalid patch is rejected with what was found",
     arguments: [
-      ("", 1, "no 'id'"), ("id: x\n", 1, "no 'sentence'"), ("id: x\nid: x\n" + diff, 2, "again"),
-      ("id: z\nsentence: A.\nsource: b\nkind: safety\n" + diff, 1, "id 'z'"),
-      ("id: x\nsentence: A.\nsource: b\nkind: danger\n" + diff, 4, "kind 'danger'"),
-      ("id: x\nsentence:\n" + diff, 2, "sentence"), ("author: me\n", 1, "author"), (header, 5, "the end"),
-      (header + "--- a/README.md\n+++ b/README.md\n", 6, "README"),
-      (header + "--- a/Sources/../x\n+++ b/Sources/../x\n", 6, "Sources/../x"),
-      (header + "--- a/Sources/A\n+++ b/Sources/B\n@@ -1 +1 @@\n-a\n+b\n", 7, "Sources/B"),
-      (header + "--- a/Sources/A\n+++ b/Sources/A\n", 8, "the end"),
-      (header + "--- a/Sources/A\n+++ b/Sources/A\n@@ wat @@\n", 8, "@@ wat @@"),
-      (header + "--- a/Sources/A\n+++ b/Sources/A\n@@ -1,2 +1,2 @@\n a\n", 9, "the end"),
-      (header + "--- a/Sources/A\n+++ b/Sources/A\n@@ -1,2 +1,2 @@\n a\n*b\n", 10, "*b"),
-      (header + "--- a/Sources/A\n+++ b/Sources/A\n@@ -1,1 +1,2 @@\n-a\n-b\n+c\n+d\n", 8, "2 old"),
+      ("", "no 'id'"), ("id: x\n", "no 'sentence'"), ("id: x\nid: x\n" + diff, "p/x.patch:2: found 'id: x'"),
+      ("id: z\nsentence: A.\nsource: b\nkind: safety\n" + diff, "the id 'z'"),
+      ("id: x\nsentence: A.\nsource: b\nkind: danger\n" + diff, "the kind 'danger'"),
+      ("id: x\nsentence:\n" + diff, "sentence"), ("author: me\n", "'author: me'"),
+      (header, "no change of a source"),
+      (header + "--- a/README.md\n+++ b/README.md\n", "no change of a source"),
     ])
-  func refused(text: String, line: Int, found: String) {
-    let error = #expect(throws: PatchError.self) { try mutant(text) }
-    #expect(
-      error?.file == "p/x.patch" && error?.line == line && error?.description.contains(found) == true, "\(error!)")
+  func refused(text: String, found: String) {
+    let error = #expect(throws: MutantError.self) { try Mutant(text, path: "p/x.patch") }
+    #expect(error?.description.contains(found) == true, "\(error!)")
   }
 }

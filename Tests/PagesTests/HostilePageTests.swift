@@ -66,56 +66,15 @@ struct HostilePageTests {
     #expect(try RunSummary(json: Array(summary.utf8)).replay == "./faultline run 'it'\\''s.yaml' --set a=1")
   }
 
-  @Test("Text from a result set cannot insert tags or attributes into a page")
-  func sweep() {
-    let poison = "'\"><img src=x onerror=alert(1)>"
-    let estimate = Estimate(value: 1, low: 1, high: 2)
-    func point(_ settings: String, _ value: Double) -> SweepSummary.Point {
-      var point = SweepSummary.Point(
-        scenario: poison, settings: settings, asked: 41, verdicts: [.violation: 40], virtualNS: 1, events: 1)
-      let figure = Estimate(value: value, low: nil, high: nil)
-      point.figures = [
-        .init(
-          measure: poison, statistic: "value", unit: poison, runs: 1,
-          values: Statistic.allCases.map { _ in figure })
-      ]
-      point.expectations = [.init(name: poison, held: 1, violated: 1, inconclusive: 1, violatedShare: estimate)]
-      point.faults = [.init(name: poison, bit: 0, runs: 40, timed: false)]
-      point.marks = [.init(name: poison, seen: 0, runs: 1_000, times: 0)]
-      return point
-    }
-    let summary = SweepSummary(
-      version: poison, points: [point("a=\(poison)", 1), point("a=2, b=\(poison)", 5)],
-      groups: [
-        .init(
-          scenario: poison, verdict: .violation, fingerprint: poison, seeds: 1, settings: poison, seed: 1,
-          sentence: poison, replay: poison)
-      ])
-    let curve = SweepSummary.Distribution(
-      scenario: poison, settings: poison, name: poison, unit: poison, values: [1, 2])
-    let difference = SweepComparison.Difference(
-      scenario: poison, settings: poison, measure: poison, statistic: poison, unit: poison, pairs: 1, before: 1,
-      after: 2, mean: estimate, median: estimate, sign: 1, wilcoxon: 1, adjusted: 1, change: .worse)
-    let comparison = SweepComparison(
-      before: poison, after: poison,
-      verdicts: [
-        .init(
-          scenario: poison, settings: poison, pairs: 1, broken: 1, mended: 0, chance: 1,
-          example: (seed: 1, sentence: poison, replay: poison))
-      ], differences: [difference], notes: [poison])
-    for bytes in [SweepPage(summary, [curve]).bytes, ComparisonPage(comparison).bytes] {
-      let page = String(decoding: bytes, as: UTF8.self)
-      #expect(!page.contains("<img") && page.components(separatedBy: "&lt;img src=x").count > 8)
-    }
-  }
-
   @Test("Only `Markup.swift` creates unescaped markup from strings")
   func literals() throws {
-    let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-      .deletingLastPathComponent().appendingPathComponent("Sources/Pages").path
-    for name in try FileManager.default.contentsOfDirectory(atPath: folder) where name.hasSuffix(".swift") {
-      let text = try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
-      #expect(name == "Markup.swift" || !text.contains("stringLiteral"), "\(name)")
+    let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+      .deletingLastPathComponent().appendingPathComponent("Sources").path
+    for folder in ["\(sources)/Pages", "\(sources)/Results"] {
+      for name in try FileManager.default.contentsOfDirectory(atPath: folder) where name.hasSuffix(".swift") {
+        let text = try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
+        #expect(name == "Markup.swift" || !text.contains("stringLiteral"), "\(name)")
+      }
     }
   }
 }

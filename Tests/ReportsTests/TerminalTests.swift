@@ -152,31 +152,6 @@ struct TerminalTests {
     #expect(page.contains("leader changes            0        1        3"))
   }
 
-  @Test("An incomplete sweep without failures is inconclusive, but its exit code is 0")
-  func incompleteSweep() {
-    func summary(_ verdicts: [Verdict: Int], isStopped: Bool? = nil) -> SweepSummary {
-      let point = SweepSummary.Point(
-        scenario: "storm", settings: "", asked: 5_000, verdicts: verdicts, virtualNS: 1, events: 1)
-      var summary = SweepSummary(version: "1", points: [point], groups: [])
-      summary.isStopped = isStopped
-      return summary
-    }
-    func last(_ summary: SweepSummary) -> Substring {
-      ResultsText.text(summary, style: .plain, width: 120).split(separator: "\n").last!.drop { $0 == " " }
-    }
-    #expect(last(summary([.pass: 5_000])) == "✓ storm passed all 5,000 runs.")
-    #expect(last(summary([.pass: 62])) == "? storm finished 62 of 5,000 runs, none of them failed.")
-    #expect(
-      last(summary([.pass: 62], isStopped: true))
-        == "? storm finished 62 of 5,000 runs, none of them failed; run the same command again to continue.")
-    // A shard ends with its own part of the runs.
-    #expect(last(summary([.pass: 62], isStopped: false)) == "✓ storm passed all 62 runs.")
-    #expect(last(summary([.pass: 60, .violation: 2])) == "✗ storm failed in 2 of 62 runs.")
-    #expect(text(ResultsJSON.line(summary([.pass: 62]))).hasPrefix("{\"verdict\":\"inconclusive\""))
-    #expect(text(ResultsJSON.line(summary([.pass: 5_000]))).hasPrefix("{\"verdict\":\"pass\""))
-    #expect(summary([.pass: 62]).exitCode == 0)
-  }
-
   /// Runs of several files, each with the same scenario inside.
   private func scenarios(_ verdicts: [Verdict]) -> [RunSummary] {
     verdicts.enumerated().map { place, verdict in
@@ -236,34 +211,6 @@ struct TerminalTests {
     #expect(share(1, 1_000_000) == "<0.01 %")
     #expect(share(984, 1_000) == "98.4 %")
     #expect(share(1, 3) == "33.3 %")
-  }
-
-  @Test("A table of selected measures has a row for each setting, as Markdown and as cells")
-  func measureTable() {
-    func figure(_ measure: String, _ statistic: String, _ value: Double, unit: String) -> SweepSummary.Figure {
-      let estimate = Estimate(value: value, low: value - 0.5, high: value + 0.5)
-      return .init(
-        measure: measure, statistic: statistic, unit: unit, runs: 9,
-        values: Statistic.allCases.map { _ in estimate })
-    }
-    let points = [3, 5].map { nodes in
-      var point = SweepSummary.Point(
-        scenario: "s", settings: "cluster.nodes=\(nodes)", asked: 9, verdicts: [.pass: 9], virtualNS: 1, events: 1)
-      point.figures = [figure("availability", "value", 97.39963, unit: "%")]
-      if nodes == 5 { point.figures.append(figure("election_time", "p50", 2e6, unit: "ns")) }
-      return point
-    }
-    let table = MeasureTable(
-      SweepSummary(version: "1", points: points, groups: []), measures: ["availability", "election_time"])
-    #expect(
-      table.markdown == """
-        | settings        | seeds | availability, mean ± 95 % | election_time.p50, mean ± 95 % |
-        |-----------------|------:|--------------------------:|-------------------------------:|
-        | cluster.nodes=3 |     9 |           97.4 % ± 0.50 % |                              – |
-        | cluster.nodes=5 |     9 |           97.4 % ± 0.50 % |                 2.00 ms ± 1 ns |
-
-        """)
-    #expect(table.cells[1].prefix(6) == ["s", "cluster.nodes=3", "9", "97.39963", "96.89963", "97.89963"])
   }
 
   @Test("Figures are shown in the unit of their measure")

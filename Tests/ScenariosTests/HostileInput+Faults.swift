@@ -318,7 +318,7 @@ extension HostileInput {
     .init(
       "recovery without a workload",
       expect("[{recovers: {within: 2s}}]"),
-      "5:11: 'recovers' watches client operations; expected a workload in the scenario"),
+      "5:11: this is judged over client operations; expected a workload in the scenario"),
     .init(
       "a measure without a bound",
       expect("[{measure: elections}]"),

@@ -337,7 +337,7 @@ extension HostileInput {
     .init(
       "healing of a kind twice",
       crashing("{heals: {kinds: [crash, crash], within: 2s}}"),
-      "6:34: expect.heals: 'crash' is there twice; expected it once"),
+      "6:34: expect.heals.kinds: 'crash' is there twice; expected it once"),
     .init(
       "healing of a kind that no fault is of",
       crashing("{heals: {kinds: [crash, pause], within: 2s}}"),

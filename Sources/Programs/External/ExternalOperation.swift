@@ -69,9 +69,7 @@ extension ExternalOperation: RecordedOperation {
     }
   }
 
-  package func fold(into digest: inout Digest) {
-    digest.fold(bytes: Array("\(self)".utf8))
-  }
+  package func fold(into digest: inout Digest) { digest.fold(bytes: Array("\(self)".utf8)) }
 }
 
 /// How a request ended.
@@ -93,9 +91,7 @@ package struct ExternalOutcome: RecordedOutcome {
     return [("value", HistoryValue(value))]
   }
 
-  package func fold(into digest: inout Digest) {
-    digest.fold(bytes: Array(kind.rawValue.utf8) + value.bytes)
-  }
+  package func fold(into digest: inout Digest) { digest.fold(bytes: Array(kind.rawValue.utf8) + value.bytes) }
 }
 
 extension HistoryValue {

@@ -82,9 +82,7 @@ extension MeshSettings {
       throw ScenarioError(at: field.keyPlace, "\(field.name) without 'work'; expected requests that take time")
     }
     if hello == nil, healing != nil, let field = fields.optional("healing") {
-      throw ScenarioError(
-        at: field.keyPlace,
-        "\(field.name): nodes without hellos see nothing of their links; expected a time for 'hello'")
+      throw field.keyError("nodes without hellos see nothing of their links; expected a time for 'hello'")
     }
   }
 
@@ -187,9 +185,8 @@ extension Format<Shape> {
       let ends = try hosts.hosts(pair, nodesOnly: true)
       guard ends.count == 2 else { throw pair.mismatch(expected: "two nodes that are linked") }
       guard seen.insert(Set(ends)).inserted else {
-        throw ScenarioError(
-          at: pair.value.place,
-          "\(pair.name): \(quoted(nodes[ends[0].index])) and \(quoted(nodes[ends[1].index])) are linked twice; "
+        throw pair.error(
+          "\(quoted(nodes[ends[0].index])) and \(quoted(nodes[ends[1].index])) are linked twice; "
             + "expected it once")
       }
       edges.append(Edge(ends[0], ends[1]))
@@ -321,9 +318,7 @@ extension Format<Nanoseconds> {
     return Format(
       read: { field throws(ScenarioError) in
         let latency = try field.positiveDuration()
-        guard latency <= longest else {
-          throw field.mismatch(expected: "a time of at most \(Units.text(longest))")
-        }
+        guard latency <= longest else { throw field.mismatch(expected: "a time of at most \(Units.text(longest))") }
         return latency
       },
       write: Units.text, schema: ScenarioSchema.reference("duration"))

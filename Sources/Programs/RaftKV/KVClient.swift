@@ -252,9 +252,7 @@ extension KVClient {
     return place < open.count && open[place].request == request ? place : nil
   }
 
-  func next(after server: NodeID) -> NodeID {
-    NodeID((server.rawValue + 1) % UInt32(settings.servers))
-  }
+  func next(after server: NodeID) -> NodeID { NodeID((server.rawValue + 1) % UInt32(settings.servers)) }
 
   /// Makes sure that the timer fires no later than `at`. It may fire earlier: setting it again for each operation would
   /// cost more than an occasional unnecessary wake-up.

@@ -34,9 +34,7 @@ extension KVStore {
     for _ in 0..<(try reader.word32()) { try restore(KVSessions.Restored(from: &reader)) }
     for _ in 0..<(try reader.word64()) { restore(try Self.value(from: &reader)) }
     try reader.end()
-    guard fingerprint == sum else {
-      throw WireError(position: 4, expected: "the sum over what the snapshot holds")
-    }
+    guard fingerprint == sum else { throw WireError(position: 4, expected: "the sum over what the snapshot holds") }
   }
 
   private static func write(_ value: Value, _ writer: inout WireWriter) {

@@ -145,9 +145,7 @@ public struct ReplicaChecker: Checker {
         case (.read?, .done), (nil, _): break
         }
       case .send(.parcel(let parcel), let peer, let token, _):
-        if !views[process].holds(parcel.content.state.known, after: token) {
-          hasty = "sent \(peer.host.name)"
-        }
+        if !views[process].holds(parcel.content.state.known, after: token) { hasty = "sent \(peer.host.name)" }
       default: break
       }
     }

@@ -164,9 +164,7 @@ package struct RaftObserver: Checker {
       splitVotes += 1
       contested = 0
     }
-    if lastSeen.contains(where: { $0.role == .candidate && $0.term == term }) {
-      contested = max(contested, term)
-    }
+    if lastSeen.contains(where: { $0.role == .candidate && $0.term == term }) { contested = max(contested, term) }
   }
 
   /// The elections that are decided so far.

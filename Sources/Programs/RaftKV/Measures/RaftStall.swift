@@ -20,9 +20,7 @@ struct RaftStall {
     owing = simulation.healedCore ?? Array(nodes)
   }
 
-  var stall: Stall {
-    Stall(sentence: leader.map(waits) ?? nobodyLeads, isExcused: false)
-  }
+  var stall: Stall { Stall(sentence: leader.map(waits) ?? nobodyLeads, isExcused: false) }
 
   private func raft(_ node: Int) -> Raft? { simulation.program(node).server?.raft }
 

@@ -66,9 +66,8 @@ extension Format<RaftSettings.Begin.Logs> {
       read: { field throws(ScenarioError) in
         if case .list(let lengths) = field.value.content {
           guard lengths.count == nodes.count else {
-            throw ScenarioError(
-              at: field.value.place,
-              "\(field.name): found \(HumanFormat.count(UInt64(lengths.count), "length")); expected one for each of the "
+            throw field.error(
+              "found \(HumanFormat.count(UInt64(lengths.count), "length")); expected one for each of the "
                 + HumanFormat.count(UInt64(nodes.count), "node"))
           }
           var counts: [Int] = []

@@ -10,11 +10,6 @@ package struct MembershipPart: Hashable, Sendable {
 
   package var wish: Wish
   package var who: Selector
-
-  package init(_ wish: Wish, _ who: Selector) {
-    self.wish = wish
-    self.who = who
-  }
 }
 
 /// The leader is told to change the membership. An empty list tells it to abandon a change that is in progress.
@@ -44,7 +39,7 @@ package struct MembershipCommand: Fault {
   package var instantName: String? { "a command" }
 
   package func mapSelectors(_ other: (Selector) -> Selector?) -> MembershipCommand? {
-    let rest = parts.compactMap { part in other(part.who).map { MembershipPart(part.wish, $0) } }
+    let rest = parts.compactMap { part in other(part.who).map { MembershipPart(wish: part.wish, who: $0) } }
     return rest.isEmpty && !parts.isEmpty ? nil : MembershipCommand(parts: rest)
   }
 
@@ -63,7 +58,7 @@ package struct MembershipCommand: Fault {
       all += hosts
     }
     let resolved = MembershipPart.Wish.allCases.compactMap { wish in
-      found[wish].map { MembershipPart(wish, .hosts($0)) }
+      found[wish].map { MembershipPart(wish: wish, who: .hosts($0)) }
     }
     return ResolvedFault(FaultAction(MembershipCommand(parts: resolved)), hosts: Set(all).sorted())
   }
@@ -124,9 +119,7 @@ extension TargetChoice {
 extension FaultContext {
   fileprivate func refuseWithoutLeader(_ field: Field) throws(ScenarioError) {
     guard !hosts.program.roles.contains(where: { $0.tag == "leader" }) else { return }
-    throw ScenarioError(
-      at: field.keyPlace,
-      "\(field.name): nodes of '\(hosts.program.name)' have no leader to tell; expected program: raft-kv")
+    throw field.keyError("nodes of '\(hosts.program.name)' have no leader to tell; expected program: raft-kv")
   }
 }
 
@@ -147,14 +140,11 @@ extension Format<[MembershipPart]> {
         var named: Set<NodeID> = []
         for wish in MembershipPart.Wish.allCases {
           guard let who = fields.optional(wish.rawValue) else { continue }
-          let part = MembershipPart(wish, try selector.read(who))
+          let part = MembershipPart(wish: wish, who: try selector.read(who))
           try check(part, who, context.hosts, &named)
           parts.append(part)
         }
-        guard !parts.isEmpty else {
-          throw ScenarioError(
-            at: field.value.place, "\(field.name): nobody is named; expected \(alternatives(wishes))")
-        }
+        guard !parts.isEmpty else { throw field.error("nobody is named; expected \(alternatives(wishes))") }
         return parts
       },
       write: { parts in

@@ -1,5 +1,6 @@
 import Outcomes
 import Primitives
+import Reports
 
 /// A comparison of two sweeps as text for the terminal: gates, changed verdicts, and statistically significant
 /// differences.

@@ -1,4 +1,5 @@
 import Outcomes
+import Pages
 import Primitives
 import Reports
 

@@ -1,5 +1,6 @@
 import Outcomes
 import Primitives
+import Reports
 
 /// The results of a sweep as text for the terminal: for each grid point every measure with 95 % confidence intervals,
 /// then each way of failing once, with the command that reproduces it, and finally the number of seeds by verdict.
@@ -16,47 +17,6 @@ package enum ResultsText {
     page.doubts(summary)
     if !failuresOnly { page.resultsVerdict(summary) }
     return page.terminal.text
-  }
-}
-
-extension Verdict {
-  var tone: Tone { self == .pass ? .good : self == .inconclusive ? .doubtful : .bad }
-
-  /// The tone of a sentence about it. Only what needs attention stands out.
-  var textTone: Tone { self == .pass ? .plain : tone }
-
-  var mark: Piece {
-    switch self {
-    case .pass: Piece("✓", .good)
-    case .inconclusive: Piece("?", .doubtful)
-    case .nondeterminism: Piece("≠", .bad)
-    case .violation, .crashed, .hung, .outOfMemory: Piece("✗", .bad)
-    }
-  }
-}
-
-extension Finding.Outcome {
-  /// The verdict on a run with only this outcome.
-  package var verdict: Verdict {
-    switch self {
-    case .held: .pass
-    case .violated: .violation
-    case .inconclusive: .inconclusive
-    }
-  }
-}
-
-extension [Verdict: Int] {
-  /// `195 passed · 1 inconclusive · 4 failed`
-  var pieces: [Piece] {
-    Array(inWords.map { [Piece($0.words, $0.verdict.tone)] }.joined(separator: [Piece("\u{A0}· ")]))
-  }
-}
-
-extension Estimate {
-  /// The interval of a share: `7 % to 20 %`.
-  package var percentRange: String {
-    "\(HumanFormat.percent((low ?? 0) * 100)) to \(HumanFormat.percent((high ?? 1) * 100))"
   }
 }
 

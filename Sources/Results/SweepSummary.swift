@@ -1,5 +1,6 @@
 import Outcomes
 import Primitives
+import Reports
 
 /// The summary of a result set, by grid point.
 package struct SweepSummary: Hashable, Sendable {
@@ -19,14 +20,6 @@ package struct SweepSummary: Hashable, Sendable {
 
     /// `client_latency.p99`.
     package var name: String { statistic == "value" ? measure : "\(measure).\(statistic)" }
-
-    package init(measure: String, statistic: String, unit: String, runs: Int, values: [Estimate]) {
-      self.measure = measure
-      self.statistic = statistic
-      self.unit = unit
-      self.runs = runs
-      self.values = values
-    }
   }
 
   package struct Expectation: Hashable, Sendable, Encodable {
@@ -42,14 +35,6 @@ package struct SweepSummary: Hashable, Sendable {
       case name, held, violated, inconclusive
       case violatedShare = "violated_share"
     }
-
-    package init(name: String, held: Int, violated: Int, inconclusive: Int, violatedShare: Estimate) {
-      self.name = name
-      self.held = held
-      self.violated = violated
-      self.inconclusive = inconclusive
-      self.violatedShare = violatedShare
-    }
   }
 
   package struct Fault: Hashable, Sendable, Encodable {
@@ -58,13 +43,6 @@ package struct SweepSummary: Hashable, Sendable {
     /// The number of seeds in which the fault had an effect.
     package var bit: Int
     package var runs: Int
-
-    package init(name: String, bit: Int, runs: Int, timed: Bool) {
-      self.name = name
-      self.bit = bit
-      self.runs = runs
-      self.timed = timed
-    }
   }
 
   package struct Mark: Hashable, Sendable, Encodable {
@@ -73,13 +51,6 @@ package struct SweepSummary: Hashable, Sendable {
     package var seen: Int
     package var runs: Int
     package var times: Int
-
-    package init(name: String, seen: Int, runs: Int, times: Int) {
-      self.name = name
-      self.seen = seen
-      self.runs = runs
-      self.times = times
-    }
   }
 
   package struct Point: Hashable, Sendable {
@@ -99,17 +70,6 @@ package struct SweepSummary: Hashable, Sendable {
 
     package var runs: Int { verdicts.values.reduce(0, +) }
     package var failing: Estimate { .share(verdicts.failing, of: runs) }
-
-    package init(
-      scenario: String, settings: String, asked: Int, verdicts: [Verdict: Int], virtualNS: Int64, events: Int64
-    ) {
-      self.scenario = scenario
-      self.settings = settings
-      self.asked = asked
-      self.verdicts = verdicts
-      self.virtualNS = virtualNS
-      self.events = events
-    }
   }
 
   /// Seeds that failed in the same way.
@@ -132,20 +92,6 @@ package struct SweepSummary: Hashable, Sendable {
       case seed = "first_seed"
       case sentence, replay, artifacts
     }
-
-    package init(
-      scenario: String, verdict: Verdict, fingerprint: String, seeds: Int, settings: String, seed: Int64,
-      sentence: String, replay: String
-    ) {
-      self.scenario = scenario
-      self.verdict = verdict
-      self.fingerprint = fingerprint
-      self.seeds = seeds
-      self.settings = settings
-      self.seed = seed
-      self.sentence = sentence
-      self.replay = replay
-    }
   }
 
   /// The values of one statistic of a measure, one for each seed in which it was observed.
@@ -157,14 +103,6 @@ package struct SweepSummary: Hashable, Sendable {
     package var unit: String
     /// Ascending; at least one.
     package var values: [Double]
-
-    package init(scenario: String, settings: String, name: String, unit: String, values: [Double]) {
-      self.scenario = scenario
-      self.settings = settings
-      self.name = name
-      self.unit = unit
-      self.values = values
-    }
   }
 
   package var version: String
@@ -173,12 +111,6 @@ package struct SweepSummary: Hashable, Sendable {
   /// Whether the sweep that ends with this summary stopped early, so that its command continues it; nil if the results
   /// are read later.
   package var isStopped: Bool?
-
-  package init(version: String, points: [Point], groups: [Group]) {
-    self.version = version
-    self.points = points
-    self.groups = groups
-  }
 
   package var runs: Int { points.reduce(0) { $0 + $1.runs } }
   package var asked: Int { points.map(\.asked).clampedSum }
@@ -236,17 +168,6 @@ package struct SweepSummary: Hashable, Sendable {
   package var missedMarks: [(scenario: String, mark: Mark)] {
     points.flatMap { point in
       point.marks.filter { $0.seen == 0 && $0.runs >= 1_000 }.map { (point.scenario, $0) }
-    }
-  }
-}
-
-extension Sequence where Element: FixedWidthInteger {
-  /// The sum of non-negative numbers, or the type's maximum if it overflows. Totals over many runs, and numbers from
-  /// files, may be too large.
-  package var clampedSum: Element {
-    reduce(0) { sum, next in
-      let (total, overflow) = sum.addingReportingOverflow(next)
-      return overflow ? .max : total
     }
   }
 }

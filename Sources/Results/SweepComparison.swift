@@ -1,4 +1,5 @@
 import Outcomes
+import Reports
 
 /// A comparison of two result sets, seed by seed.
 package struct SweepComparison: Sendable {
@@ -35,28 +36,6 @@ package struct SweepComparison: Sendable {
       case change
     }
 
-    package init(
-      scenario: String, settings: String, measure: String, statistic: String, unit: String, pairs: Int,
-      before: Double,
-      after: Double, mean: Estimate, median: Estimate, sign: Double, wilcoxon: Double, adjusted: Double,
-      change: Change
-    ) {
-      self.scenario = scenario
-      self.settings = settings
-      self.measure = measure
-      self.statistic = statistic
-      self.unit = unit
-      self.pairs = pairs
-      self.before = before
-      self.after = after
-      self.mean = mean
-      self.median = median
-      self.sign = sign
-      self.wilcoxon = wilcoxon
-      self.adjusted = adjusted
-      self.change = change
-    }
-
     /// `client_latency.p99`.
     package var name: String { statistic == "value" ? measure : "\(measure).\(statistic)" }
 
@@ -83,19 +62,6 @@ package struct SweepComparison: Sendable {
       case mended = "no_longer_failing"
       case chance = "p_mcnemar"
     }
-
-    package init(
-      scenario: String, settings: String, pairs: Int, broken: Int, mended: Int, chance: Double,
-      example: (seed: Int64, sentence: String, replay: String)?
-    ) {
-      self.scenario = scenario
-      self.settings = settings
-      self.pairs = pairs
-      self.broken = broken
-      self.mended = mended
-      self.chance = chance
-      self.example = example
-    }
   }
 
   /// A threshold for a difference, and whether the comparison is within it.
@@ -112,14 +78,6 @@ package struct SweepComparison: Sendable {
       case text = "threshold"
       case scenario, settings, holds, detail
     }
-
-    package init(text: String, scenario: String, settings: String, holds: Bool, detail: String) {
-      self.text = text
-      self.scenario = scenario
-      self.settings = settings
-      self.holds = holds
-      self.detail = detail
-    }
   }
 
   package var before: String
@@ -129,14 +87,6 @@ package struct SweepComparison: Sendable {
   package var gates: [Gate] = []
   /// Notes about grid points and seeds that only one of the two result sets has.
   package var notes: [String] = []
-
-  package init(before: String, after: String, verdicts: [Verdicts], differences: [Difference], notes: [String]) {
-    self.before = before
-    self.after = after
-    self.verdicts = verdicts
-    self.differences = differences
-    self.notes = notes
-  }
   /// A p-value to four decimals: `0.0312`, or `< 0.0001`.
   package static func chance(_ value: Double) -> String {
     value < 0.0001 ? "< 0.0001" : "\((value * 10_000).rounded() / 10_000)"

@@ -1,4 +1,5 @@
 import Outcomes
+import Pages
 import Primitives
 import Reports
 
@@ -46,18 +47,5 @@ struct CumulativeDrawing {
     svg.line(
       "median", from: (x(median), y(0.5) - 5), to: (x(median), y(0.5) + 5),
       title: "median \(HumanFormat.figure(median, unit: distribution.unit)), \(values.count) seeds; \(title)")
-  }
-}
-
-extension [Double] {
-  /// The cumulative distribution of ascending values: each value with the share of those up to it.
-  ///
-  /// - Parameter most: the number of points beyond which a drawing could not show them all.
-  func cumulative(most: Int) -> [(value: Double, share: Double)] {
-    let points = Swift.min(count, most)
-    return (1...points).map { point in
-      let rank = (count * point + points - 1) / points
-      return (self[rank - 1], Double(rank) / Double(count))
-    }
   }
 }

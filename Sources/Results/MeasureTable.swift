@@ -1,4 +1,5 @@
 import Primitives
+import Reports
 
 /// A table of a sweep in the form that papers use: one row for each grid point, one column for each chosen measure.
 package struct MeasureTable {

@@ -1,3 +1,4 @@
+import Pages
 import Primitives
 import Reports
 
@@ -54,9 +55,7 @@ struct GridMaps {
     }
     html += "</div>\n"
     let left = differing.count - Self.most
-    if left > 0 {
-      html.note("\(left) more measures differ among the points; they are in the charts below.")
-    }
+    if left > 0 { html.note("\(left) more measures differ among the points; they are in the charts below.") }
   }
 
   private func map(_ html: inout Markup, _ title: String, unit: String, _ values: [Double?]) {

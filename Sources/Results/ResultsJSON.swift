@@ -1,4 +1,5 @@
 import Outcomes
+import Reports
 
 /// The results of a sweep as one JSON object on a line. Durations are in nanoseconds and shares from 0 to 1; an unknown
 /// bound of an interval is null.
