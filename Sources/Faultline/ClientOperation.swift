@@ -47,7 +47,7 @@ public protocol SequentialModel: Hashable, Sendable {
   mutating func reply(to request: Message) -> Message
 }
 
-extension Cluster {
+extension Cluster where N: Node {
   /// Checks that the replies of the last run are linearizable: there is an order of all requests in which one node
   /// without faults would have given the same replies, and in which every request takes effect between its invocation
   /// and its reply (Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects", 1990).
@@ -56,6 +56,7 @@ extension Cluster {
   /// - Throws: `ClusterError` if there is no such order, if too few requests had a reply to tell, or if the search takes
   ///   more than ten million steps.
   public func checkLinearizability<Model: SequentialModel>(_ model: Model) throws where Model.Message == N.Message {
+    let operations = operations
     guard operations.contains(where: { $0.reply != nil }) else {
       throw ClusterError("linearizability was not checked: no request had a reply")
     }

@@ -10,7 +10,7 @@ import Telemetry
 import World
 
 /// A simulated cluster of your nodes, with the faults that it suffers, the requests that it gets, and the rules that it
-/// must keep.
+/// must keep. The nodes conform to `Node` or to `FastProgram`.
 ///
 /// ```swift
 /// let cluster = Cluster(nodes: 5) { _ in Gauge() }
@@ -19,19 +19,20 @@ import World
 /// try await cluster.run(for: .seconds(30))
 /// #expect(Set(cluster.nodes.map(\.highest)).count == 1)
 /// ```
-public final class Cluster<N: Node> {
+public final class Cluster<N: Sendable> {
   private let count: Int
   private let make: @Sendable (Int) -> N
   private var faults: [String] = []
   private var settings: [(key: String, value: String)] = []
-  private var requests: GuestPlan<N>.Requests?
+  private var requests: RequestSchedule?
+  /// What clients send to a `Node`, and what became of it in the last run.
+  private var source: HostedRequests?
+  private var sent: [HostedOperation] = []
   private var rules: [Rule<N>] = []
   /// Why the cluster cannot run.
   private var problem: String?
   /// The nodes that were up when the last run ended, in the order of their numbers.
   public private(set) var nodes: [N] = []
-  /// The requests of the last run that expected a reply, in the order in which they were sent.
-  public private(set) var operations: [ClientOperation<N.Message>] = []
   /// Identifies the last run: two runs with the same digest have taken the same course. Empty before the first run.
   public private(set) var digest = ""
   /// The number of events of the last run.
@@ -41,7 +42,7 @@ public final class Cluster<N: Node> {
 
   /// - Parameters:
   ///   - nodes: the number of nodes, from 1 to 10,000.
-  ///   - make: makes the node with a given number, from 0, each time that its process starts.
+  ///   - make: makes the node with a given number, from 0, as it is whenever its process starts.
   public init(nodes: Int, make: @escaping @Sendable (Int) -> N) {
     count = nodes
     self.make = make
@@ -73,39 +74,15 @@ public final class Cluster<N: Node> {
         + "one_of: [\(branches.joined(separator: ", "))]}")
   }
 
-  /// Sends requests from clients, each to a random live node. A request ends when the node replies to it.
-  ///
-  /// - Parameters:
-  ///   - pause: the mean time between two requests.
-  ///   - message: makes the request with a given number, from 0. It must always make the same one.
-  public func requests(
-    every pause: Duration, from start: Duration = .zero, until stop: Duration,
-    _ message: @escaping @Sendable (Int) -> N.Message
-  ) {
-    send(every: pause, from: start, until: stop, expectsReply: true, message)
-  }
-
-  /// Sends messages from clients that expect no reply, each to a random live node.
-  public func messages(
-    every pause: Duration, from start: Duration = .zero, until stop: Duration,
-    _ message: @escaping @Sendable (Int) -> N.Message
-  ) {
-    send(every: pause, from: start, until: stop, expectsReply: false, message)
-  }
-
-  private func send(
-    every pause: Duration, from start: Duration, until stop: Duration, expectsReply: Bool,
-    _ message: @escaping @Sendable (Int) -> N.Message
-  ) {
+  private func scheduleRequests(every pause: Duration, from start: Duration, until stop: Duration) {
     guard requests == nil else {
       return problem = "it has two sources of requests; expected one, which can make different requests"
     }
     guard pause > .zero, start >= .zero, start < stop else {
       return problem = "its requests begin at \(start), end at \(stop), and come every \(pause)"
     }
-    let source = ClusterSettings<N>.requests(expectsReply: expectsReply, message)
     requests = .init(
-      source: source, milliPerSecond: UInt64(max(1, 1_000_000_000_000 / Nanoseconds(pause).count)),
+      milliPerSecond: UInt64(max(1, 1_000_000_000_000 / Nanoseconds(pause).count)),
       window: (.zero + Nanoseconds(start))..<(.zero + Nanoseconds(stop)))
   }
 
@@ -129,28 +106,24 @@ public final class Cluster<N: Node> {
 
   // MARK: Running
 
-  /// Runs the cluster from the beginning, on virtual time. A run proves nothing if a fault had no effect; with the trait
-  /// `.simulated`, this is an error only if it is so with every seed.
-  ///
-  /// - Throws: `ClusterError` if a rule was broken, a node made a mistake, or the settings are wrong.
-  public func run(for duration: Duration) async throws { try runNow(for: duration) }
-
-  package func runNow(for duration: Duration) throws {
+  /// - Parameter take: is given the checker at the end of the run.
+  private func run<Host: Hosting>(
+    _: Host.Type, _ source: Host.Member.Requests?, for duration: Duration, take: (Host.Checker) -> Void = { _ in }
+  ) throws where Host.Guest == N {
     if let problem { throw ClusterError("the cluster cannot run: \(problem)") }
+    let settings = ClusterSettings<Host>(
+      nodes: count, plan: GuestPlan(make: make, source: source, requests: requests, rules: rules))
     let scenario: Scenario
-    do { scenario = try self.scenario(duration) } catch {
+    do { scenario = try self.scenario(of: settings, duration) } catch {
       throw ClusterError("\(error.message), in\n\(error.file)")
     }
     let seed = Simulated.seed
     let run = Run(scenario, seed: seed, telemetry: recordsTelemetry ? nil : .off)
-    guard let settings = scenario.cluster.program.settings as? ClusterSettings<N> else { return }
     var simulation = settings.simulation(
       of: scenario, seed: seed, run.telemetry, eventRecording: Simulated.current?.eventRecording ?? .nothing)
     guard let result = run.finish(&simulation, while: { !Task.isCancelled }) else { throw CancellationError() }
-    nodes = (0..<count).compactMap {
-      simulation.isUp($0) ? (simulation.program($0).node as? GuestNode<N>)?.node : nil
-    }
-    operations = simulation.checker.operations.compactMap(ClientOperation.init)
+    nodes = (0..<count).compactMap { simulation.isUp($0) ? Host.guest(in: simulation.program($0)) : nil }
+    take(simulation.checker)
     digest = result.digest.hexadecimal
     eventCount = Int(result.events)
     Simulated.current?.add(result, log: simulation.takeLog())
@@ -165,37 +138,95 @@ public final class Cluster<N: Node> {
     test.doubt(problem)
   }
 
-  private func scenario(_ duration: Duration) throws(ScenarioError) -> Scenario {
+  private func scenario<S: ProgramSettings>(of program: S, _ duration: Duration) throws(ScenarioError) -> Scenario {
     let text = """
       faultline: 1
-      name: \(Simulated.current?.name ?? ClusterSettings<N>.name)
+      name: \(Simulated.current?.name ?? S.name)
       seed: \(Simulated.seed)
       duration: \(duration.text)
       heal_at: \(duration.text)
-      cluster: {nodes: \(count), program: \(ClusterSettings<N>.name)}
+      cluster: {nodes: \(count), program: \(S.name)}
       faults:\(faults.isEmpty ? " []" : faults.map { "\n  - \($0)" }.joined())
       expect: [safety]
 
       """
     var scenario: Scenario
     do throws(ScenarioError) {
-      scenario = try ScenarioReader.read(text: text, file: "", settings: settings, guest: ClusterSettings<N>.self)
+      scenario = try ScenarioReader.read(text: text, file: "", settings: settings, guest: S.self)
     } catch {
       // The user has not seen this text, so the error shows it.
       throw ScenarioError(at: Place(file: text, line: error.line, column: error.column), error.description)
     }
-    var program = ClusterSettings<N>(nodes: count)
-    program.plan = GuestPlan(make: make, requests: requests, rules: rules)
     scenario.cluster.program = Scenario.ProgramChoice(program)
     return scenario
   }
 }
 
+extension Cluster where N: Node {
+  /// The requests of the last run that expected a reply, in the order in which they were sent.
+  public var operations: [ClientOperation<N.Message>] { sent.compactMap(ClientOperation.init) }
+
+  /// Sends requests from clients, each to a random live node. A request ends when the node replies to it.
+  ///
+  /// - Parameters:
+  ///   - pause: the mean time between two requests.
+  ///   - message: makes the request with a given number, from 0. It must always make the same one.
+  public func requests(
+    every pause: Duration, from start: Duration = .zero, until stop: Duration,
+    _ message: @escaping @Sendable (Int) -> N.Message
+  ) {
+    scheduleRequests(every: pause, from: start, until: stop)
+    source = NodeHosting<N>.requests(expectsReply: true, message)
+  }
+
+  /// Sends messages from clients that expect no reply, each to a random live node.
+  public func messages(
+    every pause: Duration, from start: Duration = .zero, until stop: Duration,
+    _ message: @escaping @Sendable (Int) -> N.Message
+  ) {
+    scheduleRequests(every: pause, from: start, until: stop)
+    source = NodeHosting<N>.requests(expectsReply: false, message)
+  }
+
+  /// Runs the cluster from the beginning, on virtual time. A run proves nothing if a fault had no effect; with the trait
+  /// `.simulated`, this is an error only if it is so with every seed.
+  ///
+  /// - Throws: `ClusterError` if a rule was broken, a node made a mistake, or the settings are wrong.
+  public func run(for duration: Duration) async throws { try runNow(for: duration) }
+
+  package func runNow(for duration: Duration) throws {
+    try run(NodeHosting<N>.self, source, for: duration) { sent = $0.operations }
+  }
+}
+
+extension Cluster where N: FastProgram {
+  /// A cluster of 1 to 10,000 nodes with their default settings.
+  public convenience init(nodes: Int) { self.init(nodes: nodes) { ProgramHosting<N>.make($0, of: nodes) } }
+
+  /// Sends the requests of `FastProgram.requests`, each to a random live node.
+  ///
+  /// - Parameter pause: the mean time between two requests.
+  public func requests(every pause: Duration, from start: Duration = .zero, until stop: Duration) {
+    guard N.requests != nil else { return problem = "`\(N.self).requests` is nil; expected a source of requests" }
+    scheduleRequests(every: pause, from: start, until: stop)
+  }
+
+  /// Runs the cluster from the beginning, on virtual time.
+  ///
+  /// - Throws: `ClusterError` if a rule was broken, or the settings are wrong.
+  public func run(for duration: Duration) async throws { try runNow(for: duration) }
+
+  package func runNow(for duration: Duration) throws { try run(ProgramHosting<N>.self, N.requests, for: duration) }
+}
+
 /// Lets a `Cluster` be the program of a scenario.
-struct ClusterSettings<Guest: Node>: GuestSettings {
+struct ClusterSettings<Host: Hosting>: GuestSettings {
+  typealias Member = Host.Member
+  typealias Checker = Host.Checker
+
   let nodes: Int
   /// nil until the scenario is read.
-  var plan: GuestPlan<Guest>?
+  var plan: GuestPlan<Host>?
 
   static func == (left: Self, right: Self) -> Bool { left.nodes == right.nodes && left.plan === right.plan }
   func hash(into hasher: inout Hasher) { hasher.combine(nodes) }
@@ -207,7 +238,7 @@ struct ClusterSettings<Guest: Node>: GuestSettings {
   /// Also needed while the scenario is read.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { plan?.requests?.window }
 
-  func guests(over duration: Nanoseconds) -> GuestPlan<Guest> {
+  func guests(over duration: Nanoseconds) -> GuestPlan<Host> {
     guard let plan else { preconditionFailure("a cluster makes the nodes before it runs") }
     return plan
   }

@@ -6,55 +6,37 @@ import Scenarios
 import Telemetry
 import World
 
-/// The settings of a program whose nodes are of type `Guest`.
-protocol GuestSettings: ProgramSettings where Member == Hosted, Checker == HostedChecker {
-  associatedtype Guest: Node
-  var nodes: Int { get }
-  func guests(over duration: Nanoseconds) -> GuestPlan<Guest>
+/// How the simulation runs the nodes of another package: `NodeHosting` or `ProgramHosting`.
+protocol Hosting: Sendable {
+  /// The user's type.
+  associatedtype Guest: Sendable
+  associatedtype Checker: ProgramChecker
+  typealias Member = Checker.Watched
+
+  static var interface: ProgramInterface { get }
+  static func member(_ id: Int, of nodes: Int, _ make: @escaping @Sendable (Int) -> Guest) -> Member
+  static func guest(in member: Member) -> Guest?
+  static func checker(_ rules: RuleChecker<Member>) -> Checker
 }
 
-/// What happens in a run besides the scenario's faults, and what must hold.
-final class GuestPlan<N: Node>: Sendable {
-  struct Requests: Sendable {
-    let source: HostedRequests
-    let milliPerSecond: UInt64
-    let window: Range<Instant>
-  }
+/// Runs each `Node` within the program `Hosted`.
+enum NodeHosting<Guest: Node>: Hosting {
+  typealias Checker = HostedChecker
 
-  /// Makes the node with a given number, as it is before its first event.
-  let make: @Sendable (Int) -> N
-  let requests: Requests?
-  let rules: [Rule<N>]
-
-  init(make: @escaping @Sendable (Int) -> N, requests: Requests?, rules: [Rule<N>]) {
-    self.make = make
-    self.requests = requests
-    self.rules = rules
-  }
-}
-
-extension GuestSettings {
-  /// The name of the type in lower case, with a dash before each inner capital letter.
-  static var name: String {
-    var name = ""
-    for letter in "\(Guest.self)".prefix(while: { $0 != "<" }) {
-      if letter.isUppercase, !name.isEmpty, name.last != "-" { name += "-" }
-      name += letter.isLetter || letter.isNumber ? letter.lowercased() : "-"
+  static var interface: ProgramInterface {
+    var interface = ProgramInterface(of: Hosted.self)
+    if !Guest.messageKinds.isEmpty {
+      interface.messageKinds = Guest.messageKinds.prefix(StepLimits.kinds - 1) + ["other"]
     }
-    return name
-  }
-  static var section: String { name }
-  static var measures: [Scenario.Measure] { [] }
-  static var roles: [ProgramTraits.Role] { Guest.roles.map { ProgramTraits.Role($0, tag: $0) } }
-  static var messageKinds: [String] {
-    Guest.messageKinds.isEmpty ? ["message"] : Guest.messageKinds.prefix(StepLimits.kinds - 1) + ["other"]
-  }
-  private static var tags: [Tag] {
-    Guest.roles.prefix(32).enumerated().map { Tag(Names.keep($0.element), bit: UInt8($0.offset)) }
+    interface.tags = Guest.roles.prefix(32).enumerated().map { Tag(Names.keep($0.element), bit: UInt8($0.offset)) }
+    return interface
   }
 
-  func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {}
-  func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { guests(over: duration).requests?.window }
+  static func member(_ id: Int, of nodes: Int, _ make: @escaping @Sendable (Int) -> Guest) -> Hosted {
+    Hosted(GuestNode(id: id, of: nodes, tags: interface.tags, make: make))
+  }
+  static func guest(in member: Hosted) -> Guest? { (member.node as? GuestNode<Guest>)?.node }
+  static func checker(_ rules: RuleChecker<Hosted>) -> HostedChecker { HostedChecker(rules) }
 
   /// Makes the requests of clients.
   ///
@@ -71,25 +53,78 @@ extension GuestSettings {
       return HostedRequest(content, expectsReply: expectsReply)
     }
   }
+}
 
-  func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Hosted> {
-    let (guests, tags) = (guests(over: scenario.duration), Self.tags)
-    let programs = (0..<nodes).map { Hosted(GuestNode(id: $0, of: nodes, tags: tags, make: guests.make)) }
-    let workload = guests.requests.map { requests in
-      Workload(
-        source: requests.source, pacing: .rate(milliPerSecond: requests.milliPerSecond),
-        start: requests.window.lowerBound, stop: requests.window.upperBound, targets: 0..<nodes)
+/// The settings of a program of another package.
+protocol GuestSettings: ProgramSettings where Checker == Host.Checker {
+  associatedtype Host: Hosting
+  var nodes: Int { get }
+  func guests(over duration: Nanoseconds) -> GuestPlan<Host>
+}
+
+/// When clients send their requests.
+struct RequestSchedule {
+  let milliPerSecond: UInt64
+  let window: Range<Instant>
+}
+
+/// What happens in a run besides the scenario's faults, and what must hold.
+final class GuestPlan<Host: Hosting>: Sendable {
+  /// Makes the node with a given number, as it is before its first event.
+  let make: @Sendable (Int) -> Host.Guest
+  let source: Host.Member.Requests?
+  let requests: RequestSchedule?
+  let rules: [Rule<Host.Guest>]
+
+  init(
+    make: @escaping @Sendable (Int) -> Host.Guest, source: Host.Member.Requests?, requests: RequestSchedule?,
+    rules: [Rule<Host.Guest>]
+  ) {
+    self.make = make
+    self.source = source
+    self.requests = requests
+    self.rules = rules
+  }
+}
+
+extension GuestSettings {
+  /// The name of the type in lower case, with a dash before each inner capital letter.
+  static var name: String {
+    var name = ""
+    for letter in "\(Host.Guest.self)".prefix(while: { $0 != "<" }) {
+      if letter.isUppercase, !name.isEmpty, name.last != "-" { name += "-" }
+      name += letter.isLetter || letter.isNumber ? letter.lowercased() : "-"
     }
+    return name
+  }
+  static var section: String { name }
+  static var measures: [Scenario.Measure] { [] }
+  static var roles: [ProgramTraits.Role] { Host.interface.tags.map { .init("\($0.name)", tag: "\($0.name)") } }
+  static var messageKinds: [String] { Host.interface.messageKinds }
+
+  func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { guests(over: duration).requests?.window }
+
+  func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Host.Member> {
+    let guests = guests(over: scenario.duration)
+    var workload: Workload<Host.Member.Requests>?
+    if let source = guests.source, let requests = guests.requests {
+      workload = Workload(
+        source: source, pacing: .rate(milliPerSecond: requests.milliPerSecond), start: requests.window.lowerBound,
+        stop: requests.window.upperBound, targets: 0..<nodes)
+    }
+    let programs = (0..<nodes).map { Host.member($0, of: nodes, guests.make) }
     var plan = scenario.plan(seed: seed, programs: programs, workload: workload, telemetry)
-    plan.interface.messageKinds = Self.messageKinds
-    plan.interface.tags = tags
+    plan.interface = Host.interface
     return plan
   }
 
-  func checker(_ scenario: Scenario, seed: UInt64) -> HostedChecker {
+  func checker(_ scenario: Scenario, seed: UInt64) -> Host.Checker {
     let healed = scenario.faults.map(\.schedule.end).max() ?? .zero
-    return HostedChecker(
-      nodes: nodes, guests(over: scenario.duration).rules.map { $0.invariant(after: healed) })
+    let rules = guests(over: scenario.duration).rules.map { rule in
+      let period = rule.deadline.map { healed...(healed + max(.zero, Nanoseconds($0))) }
+      return RuleChecker<Host.Member>.Rule(rule.name, within: period) { rule.holds($0.compactMap(Host.guest)) }
+    }
+    return Host.checker(RuleChecker(nodes: nodes, rules))
   }
 }
 
@@ -104,7 +139,7 @@ extension PlannedFault.Schedule {
 }
 
 /// A rule that a cluster must keep.
-public struct Rule<N: Node>: Sendable {
+public struct Rule<N: Sendable>: Sendable {
   let name: StaticText
   /// How long after the last fault the rule must hold for the first time; nil if it must hold after every event.
   let deadline: Duration?
@@ -126,14 +161,5 @@ public struct Rule<N: Node>: Sendable {
     _ name: String, within time: Duration, _ holds: @escaping @Sendable ([N]) -> Bool
   ) -> Rule {
     Rule(name, time, holds)
-  }
-
-  fileprivate func invariant(after healed: Instant) -> HostedInvariant {
-    let holds = holds
-    return HostedInvariant(
-      name, from: deadline == nil ? .zero : healed, deadline: deadline.map { healed + Nanoseconds($0) }
-    ) { nodes in
-      holds(nodes.compactMap { ($0 as? GuestNode<N>)?.node }) ? nil : "it did not hold after this event"
-    }
   }
 }

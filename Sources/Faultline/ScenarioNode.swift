@@ -37,21 +37,31 @@ extension ScenarioNode {
   /// Lets scenarios have this program. Call it before any scenario is read.
   ///
   /// - Returns: false if another program has this name.
-  package static func addToPrograms() -> Bool { AddedPrograms.add(NodeSettings<Self>.self) }
+  package static func addToPrograms() -> Bool { AddedPrograms.add(NodeSettings<NodeHosting<Self>>.self) }
 }
 
 /// A property of a node that scenarios can set.
-public struct Setting<N: Node>: Sendable {
+public struct Setting<N: Sendable>: Sendable {
   fileprivate let key: Key<N>
+  /// Gives the second node the first one's value of the property.
+  fileprivate let copy: @Sendable (N, inout N) -> Void
+
+  private init<Value>(
+    _ name: String, _ path: any WritableKeyPath<N, Value> & Sendable, as format: Format<Value>,
+    _ explanation: String
+  ) {
+    key = Key(name, path, format, explanation)
+    copy = { $1[keyPath: path] = $0[keyPath: path] }
+  }
 
   /// A setting that is a duration, such as `200ms`.
   ///
   /// - Parameter explanation: a sentence for documentation and editors.
   public init(_ name: String, _ path: any WritableKeyPath<N, Duration> & Sendable, _ explanation: String) {
     let format = Format<Nanoseconds>.duration
-    key = Key(
+    self.init(
       name, path,
-      Format(
+      as: Format(
         read: { field throws(ScenarioError) in .nanoseconds(try format.read(field).count) },
         write: { format.write(Nanoseconds($0)) }, schema: format.schema), explanation)
   }
@@ -60,7 +70,7 @@ public struct Setting<N: Node>: Sendable {
   ///
   /// - Parameter explanation: a sentence for documentation and editors.
   public init(_ name: String, _ path: any WritableKeyPath<N, Bool> & Sendable, _ explanation: String) {
-    key = Key(name, path, .flag, explanation)
+    self.init(name, path, as: .flag, explanation)
   }
 
   /// - Parameter range: the values that are accepted, from 0 on.
@@ -68,21 +78,50 @@ public struct Setting<N: Node>: Sendable {
     _ name: String, _ path: any WritableKeyPath<N, Int> & Sendable, in range: ClosedRange<Int> = 0...1_000_000_000,
     _ explanation: String
   ) {
-    key = Key(name, path, .integer(range), explanation)
+    self.init(name, path, as: .integer(range), explanation)
   }
 }
 
-/// The settings of a `ScenarioNode` in a scenario.
-struct NodeSettings<Guest: ScenarioNode>: GuestSettings {
+/// What scenario files need to know about the nodes of another package.
+protocol ScenarioHosting: Hosting {
+  static var settings: [Setting<Guest>] { get }
+  static var rules: [Rule<Guest>] { get }
+  static var source: Member.Requests? { get }
+  /// A node with the default settings.
+  static func make(_ id: Int, of nodes: Int) -> Guest
+}
+
+extension NodeHosting: ScenarioHosting where Guest: ScenarioNode {
+  static var settings: [Setting<Guest>] { Guest.settings }
+  static var rules: [Rule<Guest>] { Guest.rules }
+  static func make(_ id: Int, of nodes: Int) -> Guest { Guest() }
+
+  static var source: HostedRequests? {
+    guard Guest.request(0) != nil else { return nil }
+    return requests(expectsReply: Guest.repliesToRequests) { number in
+      guard let request = Guest.request(number) else {
+        preconditionFailure("\(Guest.self) has no request \(number)")
+      }
+      return request
+    }
+  }
+}
+
+/// The settings of a `ScenarioNode` or a `FastProgram` in a scenario.
+struct NodeSettings<Host: ScenarioHosting>: GuestSettings {
+  typealias Member = Host.Member
+  typealias Checker = Host.Checker
+
   let nodes: Int
-  /// What each node is before its first event.
-  var prototype = Guest()
+  /// A node that has the values of the settings.
+  var prototype: Host.Guest
   /// In thousandths of a request per second; nil for none.
   var rate: UInt64?
 
   init(nodes: Int) {
     self.nodes = nodes
-    if Guest.request(0) != nil { rate = 10_000 }
+    prototype = Host.make(0, of: max(1, nodes))
+    if Host.source != nil { rate = 10_000 }
   }
 
   /// The settings as in a scenario, by which they are compared.
@@ -92,10 +131,10 @@ struct NodeSettings<Guest: ScenarioNode>: GuestSettings {
 
   static func keys(_ nodes: [String]) -> Section<Self> {
     Section("The settings of the program `\(name)`.", Self(nodes: nodes.count)) {
-      if Guest.request(0) != nil {
+      if Host.source != nil {
         [Key<Self>("requests", \.rate, .rate, "The rate of requests, each to a random live node.")]
       }
-      Guest.settings.map { $0.key.within(\.prototype) }
+      Host.settings.map { $0.key.within(\.prototype) }
     }
   }
 
@@ -105,17 +144,10 @@ struct NodeSettings<Guest: ScenarioNode>: GuestSettings {
     return settings
   }
 
-  func guests(over duration: Nanoseconds) -> GuestPlan<Guest> {
-    let prototype = prototype
-    let source = Self.requests(expectsReply: Guest.repliesToRequests) { number in
-      guard let request = Guest.request(number) else {
-        preconditionFailure("\(Guest.self) has no request \(number)")
-      }
-      return request
-    }
-    return GuestPlan(
-      make: { _ in prototype },
-      requests: rate.map { .init(source: source, milliPerSecond: $0, window: .zero..<(.zero + duration)) },
-      rules: Guest.rules)
+  func guests(over duration: Nanoseconds) -> GuestPlan<Host> {
+    GuestPlan(
+      make: { id in Host.settings.reduce(into: Host.make(id, of: nodes)) { $1.copy(prototype, &$0) } },
+      source: Host.source, requests: rate.map { .init(milliPerSecond: $0, window: .zero..<(.zero + duration)) },
+      rules: Host.rules)
   }
 }

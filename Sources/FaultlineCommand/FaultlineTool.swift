@@ -13,9 +13,12 @@ import Foundation
 public enum FaultlineTool {
   /// Performs the command that the arguments name, and exits with its code.
   ///
-  /// - Parameter programs: the types of nodes that scenarios can have besides the included programs.
-  public static func main(_ programs: [any ScenarioNode.Type] = []) async {
-    for program in programs where !program.addToPrograms() {
+  /// - Parameters:
+  ///   - programs: the types of nodes that scenarios can have besides the included programs.
+  ///   - fast: the same, for types that conform to `FastProgram`.
+  public static func main(_ programs: [any ScenarioNode.Type] = [], fast: [any FastProgram.Type] = []) async {
+    let refused: [Any] = programs.filter { !$0.addToPrograms() } + fast.filter { !$0.addToPrograms() }
+    if let program = refused.first {
       Terminal.complain("\(program) has the name of another program; expected another name of the type")
       exit(ExitCode.validationFailure.rawValue)
     }

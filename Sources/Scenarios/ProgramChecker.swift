@@ -39,6 +39,12 @@ package protocol ProgramChecker: Checker {
 extension ProgramChecker {
   package mutating func finish(at end: Instant) {}
   package var notRepeatable: String? { nil }
+  package var spreads: [Spread] { [] }
+  package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] { [] }
+  package static func lookInterval(nodes: Int) -> Int { nodes }
+  package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {
+    programs.map { $0.status.epoch << 32 | UInt64($0.status.tags) }
+  }
   package func healing(in scenario: Scenario, _ recording: Recording, until end: Instant) -> HealingReport? { nil }
   package static var spreadWords: SpreadWords { SpreadWords(item: "change") }
   package static func stall(in simulation: Simulation<Watched, Self>, _ scenario: Scenario) -> Stall? { nil }

@@ -34,6 +34,8 @@ package protocol ProgramSettings: Hashable, Sendable {
   static var measureKeys: Section<Self>? { get }
   /// The words that select nodes by their tags.
   static var roles: [ProgramTraits.Role] { get }
+  /// The names of the kinds of messages, by which faults can select them.
+  static var messageKinds: [String] { get }
   /// The kinds of faults that only this program has, such as commands to its leader.
   static var faults: [any Fault.Type] { get }
   /// Whether a `workload` of clients can use the program, which then serves a key-value store.

@@ -94,6 +94,15 @@ struct ClusterTests {
     #expect(cluster.nodes.count == 3 && cluster.nodes[1].term == 1)
   }
 
+  @Test("Faults find messages by their kinds")
+  func kinds() async {
+    let cluster = Cluster(nodes: 3, make: Watchman.init)
+    cluster.inject(
+      Fault("link: {from: n1, to: others, kinds: alive, drop: 100%}"), at: .seconds(2), for: .seconds(3))
+    #expect(await Self.run(cluster) == nil)
+    #expect(cluster.nodes.allSatisfy { $0.term == 1 })
+  }
+
   @Test("A broken rule ends the run, and the error names it")
   func rules() async {
     let cluster = Cluster(nodes: 3, make: Watchman.init)

@@ -128,7 +128,6 @@ package struct ExternalChecker: ProgramChecker {
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
     plan.workload.isReplicated ? [.spreadTime(spreads, live, until: end)] : []
   }
-  package static func lookInterval(nodes: Int) -> Int { nodes }
   package func abstraction(_ programs: [External], _ conditions: [ProcessState]) -> [UInt64] {
     Spread.abstraction(spreads, conditions)
   }

@@ -75,9 +75,6 @@ extension GossipChecker: ProgramChecker {
   }
   package static var spreadWords: SpreadWords { SpreadWords(item: "rumour") }
 
-  /// Computing the state visits every rumor on every node, so it is done once every `nodes` events.
-  package static func lookInterval(nodes: Int) -> Int { nodes }
-
   package func abstraction(_ programs: [Gossip], _ conditions: [ProcessState]) -> [UInt64] {
     Spread.abstraction(rumours.lazy.map(\.spread), conditions)
   }

@@ -1,0 +1,4 @@
+import FaultlineCommand
+import Rumors
+
+await FaultlineTool.main(fast: [Rumors.self])
