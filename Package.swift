@@ -20,6 +20,7 @@ let programs = [
   program("Replica", ["CRDT"]),
   program("Mesh", ["Raft", "CRDT", "Membership", "Routing", "ControlLoop", "KeyValue", "RaftHosting"]),
   program("External", ["KeyValue", "Processes"]),
+  program("Server", ["KeyValue", "Sockets", "Processes"]),
 ]
 
 /// Hosts the nodes of other packages. Scenarios do not name it, so it is in no list.
@@ -70,6 +71,7 @@ let package = Package(
     floor("Membership", ["Primitives"]),
     floor("Routing", ["Primitives"]),
     floor("ControlLoop", ["Primitives"]),
+    floor("Sockets", ["Primitives"]),
     floor("Node", ["Primitives", "Telemetry"]),
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
     floor("Compression", ["CZlib"]),
@@ -85,7 +87,7 @@ let package = Package(
     floor("Scenarios", ["Primitives", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"]),
     // Real processes on virtual time
     .target(name: "CVirtualTime"),
-    floor("Processes", ["CVirtualTime"]),
+    floor("Processes", ["Primitives", "Node", "Sockets", "CVirtualTime"]),
     // Floor 4: experiments
     .systemLibrary(name: "CMalloc"),
     floor(
@@ -154,6 +156,7 @@ let package = Package(
     tests("PrimitivesTests", ["Primitives"]),
     tests("CompressionTests", ["Compression"]),
     tests("KernelTests", ["Primitives", "Kernel"], simulates: true),
+    tests("SocketsTests", ["Primitives", "Sockets"]),
     tests("RPCTests", ["Primitives", "RPC"]),
     tests("RaftTests", ["Primitives", "Raft", "Transcripts"], exclude: ["Transcripts"], simulates: true),
     tests("CRDTTests", ["Primitives", "CRDT"], simulates: true),
@@ -191,7 +194,7 @@ let package = Package(
     // Reads the sources.
     tests("HouseTests", []),
     // Runs the built program.
-    tests("CommandTests", ["Primitives"]),
+    tests("CommandTests", ["Primitives"], exclude: ["Programs"]),
     tests("ReportsTests", ["Primitives", "Telemetry", "Node", "World", "Outcomes", "Reports"]),
     tests("FaultlineTests", ["Compression", "Faultline", "FaultlineTesting"], simulates: true),
     tests("PagesTests", ["Primitives", "Outcomes", "Reports", "Pages"]),

@@ -129,19 +129,24 @@ static const struct {
 
 // MARK: Readings
 
-int64_t clock_reading(const vt_program *program, const thread *thread, int clock) {
+int64_t clock_reading(const vt_machine *machine, const thread *thread, int clock) {
   if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_TAI) {
-    return program->wall + thread->process->wall_offset;
+    return machine->wall + thread->process->wall_offset;
   }
   // A machine that has just started would be unusual.
-  return program->monotonic + 1000 * SECOND;
+  return machine->monotonic + 1000 * SECOND;
 }
 
-int64_t moment_after(const vt_program *program, int64_t duration) {
-  if (duration <= 0) return program->monotonic;
+int64_t moment_after(const vt_machine *machine, int64_t duration) {
+  if (duration <= 0) return machine->monotonic;
   // Linux lets timers end up to 50 µs late. Some programs would wait again if theirs ended at the very instant.
   const int64_t slack = 50000;
-  return duration > NEVER - slack - program->monotonic ? NEVER : program->monotonic + duration + slack;
+  return duration > NEVER - slack - machine->monotonic ? NEVER : machine->monotonic + duration + slack;
+}
+
+int64_t timeout_moment(const vt_machine *machine, struct timeval time) {
+  if (time.tv_sec > INT32_MAX || (!time.tv_sec && !time.tv_usec)) return NEVER;
+  return moment_after(machine, time.tv_sec * SECOND + time.tv_usec * 1000);
 }
 
 int64_t read_duration(const thread *thread, uint64_t address, int unit) {
@@ -154,40 +159,34 @@ int64_t read_duration(const thread *thread, uint64_t address, int unit) {
 
 bool is_in_clock_page(uint64_t address) { return address >= PAGE && address < PAGE + PAGE_LENGTH; }
 
-void show_clock(vt_program *program) {
-  if (program->is_clock_shown) return;
-  program->is_clock_shown = true;
-  for (size_t place = 0; place < program->thread_count; place++) {
-    const thread *thread = program->threads[place];
-    if (thread->tid != thread->process->pid) continue;
-    int64_t monotonic = clock_reading(program, thread, CLOCK_MONOTONIC);
-    int64_t wall = clock_reading(program, thread, CLOCK_REALTIME);
-    clock_page page = {
-      .monotonic_seconds = monotonic / SECOND,
-      .monotonic_nanoseconds = monotonic % SECOND,
-      .wall_seconds = wall / SECOND,
-      .wall_nanoseconds = wall % SECOND,
-      .wall_microseconds = wall % SECOND / 1000,
-      .looks = program->most_looks * 20,
-    };
-    // A program that is just being loaded has no such page yet.
-    write_memory(thread, PAGE, &page, sizeof page);
-  }
+void show_clock(vt_machine *machine, const thread *thread) {
+  if (thread->process->is_clock_shown) return;
+  thread->process->is_clock_shown = true;
+  int64_t monotonic = clock_reading(machine, thread, CLOCK_MONOTONIC), wall = clock_reading(machine, thread, CLOCK_REALTIME);
+  clock_page page = {
+    .monotonic_seconds = monotonic / SECOND,
+    .monotonic_nanoseconds = monotonic % SECOND,
+    .wall_seconds = wall / SECOND,
+    .wall_nanoseconds = wall % SECOND,
+    .wall_microseconds = wall % SECOND / 1000,
+    .looks = thread->process->program->most_looks * 20,
+  };
+  write_memory(thread, PAGE, &page, sizeof page);
 }
 
-void note_wall_readings(vt_program *program) {
-  for (size_t place = 0; place < program->thread_count; place++) {
-    const thread *thread = program->threads[place];
+void note_wall_readings(vt_machine *machine) {
+  for (size_t place = 0; place < machine->thread_count && !machine->state.reads_wall; place++) {
+    const thread *thread = machine->threads[place];
     clock_page page;
-    if (thread->tid != thread->process->pid || !read_memory(thread, PAGE, &page, sizeof page)) continue;
-    if (page.reads_wall) program->state.reads_wall = true;
+    if (thread->tid != thread->process->pid || !thread->process->is_clock_shown) continue;
+    machine->state.reads_wall = read_memory(thread, PAGE, &page, sizeof page) && page.reads_wall;
   }
 }
 
 // MARK: New programs
 
 /// Makes a system call in the name of a thread that stands at the beginning of its program.
-static int64_t make_call(vt_program *program, const thread *thread, long call, uint64_t a, uint64_t b, uint64_t c, uint64_t d) {
+static int64_t make_call(vt_machine *machine, const thread *thread, long call, uint64_t a, uint64_t b, uint64_t c, uint64_t d) {
   struct user_regs_struct before, registers;
   int status;
   ptrace(PTRACE_GETREGS, thread->tid, 0, &before);
@@ -204,10 +203,15 @@ static int64_t make_call(vt_program *program, const thread *thread, long call, u
   registers.r8 = (uint64_t)-1;
   registers.r9 = 0;
   ptrace(PTRACE_SETREGS, thread->tid, 0, &registers);
+  // A pending signal must not be delivered in between.
+  uint64_t blocked, all = ~(1ull << (SIGTRAP - 1));
+  ptrace(PTRACE_GETSIGMASK, thread->tid, sizeof blocked, &blocked);
+  ptrace(PTRACE_SETSIGMASK, thread->tid, sizeof all, &all);
   do {
     ptrace(PTRACE_CONT, thread->tid, 0, 0);
-    status = wait_for(program, thread);
+    status = wait_for(machine, thread);
   } while (WIFSTOPPED(status) && WSTOPSIG(status) == SIGSTOP);
+  ptrace(PTRACE_SETSIGMASK, thread->tid, sizeof blocked, &blocked);
   ptrace(PTRACE_GETREGS, thread->tid, 0, &registers);
   ptrace(PTRACE_POKETEXT, thread->tid, before.rip, code);
   ptrace(PTRACE_SETREGS, thread->tid, 0, &before);
@@ -215,12 +219,12 @@ static int64_t make_call(vt_program *program, const thread *thread, long call, u
 }
 
 /// Lets the functions of the vDSO, which is mapped at `vdso`, jump to the clock page. Returns false if that is impossible.
-static bool redirect_clocks(vt_program *program, const thread *thread, uint64_t vdso) {
+static bool redirect_clocks(vt_machine *machine, const thread *thread, uint64_t vdso) {
   void *own = dlopen("linux-vdso.so.1", RTLD_NOW | RTLD_NOLOAD);
   uint64_t own_address = getauxval(AT_SYSINFO_EHDR);
   if (!own || !own_address) return false;
   uint64_t page = (uint64_t)make_call(
-    program, thread, SYS_mmap, PAGE, PAGE_LENGTH, PROT_READ | PROT_WRITE | PROT_EXEC,
+    machine, thread, SYS_mmap, PAGE, PAGE_LENGTH, PROT_READ | PROT_WRITE | PROT_EXEC,
     MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE);
   if (page != PAGE) return false;
   write_memory(thread, PAGE + CODE_OFFSET, vt_page_code, (size_t)(vt_page_end - vt_page_code));
@@ -236,10 +240,10 @@ static bool redirect_clocks(vt_program *program, const thread *thread, uint64_t 
   return true;
 }
 
-void prepare_image(vt_program *program, thread *thread) {
+void prepare_image(vt_machine *machine, thread *thread) {
   // The thread stops once more at the end of the call that has loaded the program. Its stack then holds the arguments, the
   // environment, and facts from the kernel.
-  perform(program, thread);
+  perform(machine, thread);
   uint64_t address = thread->registers.rsp, word = 0, vdso = 0, vdso_entry = 0, entry[2];
   read_memory(thread, address, &word, sizeof word);
   address += 8 * (word + 2);
@@ -252,16 +256,16 @@ void prepare_image(vt_program *program, thread *thread) {
       vdso = entry[1];
       vdso_entry = address;
     } else if (entry[0] == AT_RANDOM) {
-      uint64_t random[2] = {next_random(program), next_random(program)};
+      uint64_t random[2] = {next_random(thread->process->program), next_random(thread->process->program)};
       write_memory(thread, entry[1], random, sizeof random);
     }
   }
   // From now on the processor refuses to tell its features, and the host hides its random numbers. Not all processors can
   // do this.
   const int ARCH_SET_CPUID = 0x1012;
-  make_call(program, thread, SYS_arch_prctl, ARCH_SET_CPUID, 0, 0, 0);
-  program->is_clock_shown = false;
-  if (vdso && !redirect_clocks(program, thread, vdso)) {
+  make_call(machine, thread, SYS_arch_prctl, ARCH_SET_CPUID, 0, 0, 0);
+  thread->process->is_clock_shown = false;
+  if (vdso && !redirect_clocks(machine, thread, vdso)) {
     // Without a vDSO, programs read the clock by system calls.
     entry[0] = AT_IGNORE;
     entry[1] = 0;
@@ -289,7 +293,7 @@ static void describe_processor(struct user_regs_struct *registers) {
   registers->rdx = d;
 }
 
-bool emulate_instruction(vt_program *program, thread *thread) {
+bool emulate_instruction(vt_machine *machine, thread *thread) {
   struct user_regs_struct registers;
   unsigned char code[3] = {0};
   ptrace(PTRACE_GETREGS, thread->tid, 0, &registers);
@@ -300,7 +304,7 @@ bool emulate_instruction(vt_program *program, thread *thread) {
     registers.rip += 2;
   } else if (code[1] == 0x31 || (code[1] == 0x01 && code[2] == 0xF9)) {
     // rdtsc and rdtscp. Two readings are never equal.
-    uint64_t reading = (uint64_t)clock_reading(program, thread, CLOCK_MONOTONIC) + program->timestamps++;
+    uint64_t reading = (uint64_t)clock_reading(machine, thread, CLOCK_MONOTONIC) + thread->process->program->timestamps++;
     registers.rip += code[1] == 0x31 ? 2 : 3;
     registers.rax = (uint32_t)reading;
     registers.rdx = reading >> 32;

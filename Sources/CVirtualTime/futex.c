@@ -7,17 +7,26 @@
 #include <errno.h>
 #include <limits.h>
 #include <linux/futex.h>
+#include <string.h>
 #include <time.h>
+
+/// Whether a thread waits on the same word of shared memory, which may have another address there.
+static bool shares_futex(const thread *waiter, const process *process, uint64_t address) {
+  if (!waiter->is_shared || (waiter->address ^ address) % 4096) return false;
+  shared_place one = find_shared_place(process, address), other = find_shared_place(waiter->process, waiter->address);
+  return one.device && !memcmp(&one, &other, sizeof one);
+}
 
 /// Finds the thread that has waited longest on a futex.
 static thread *first_waiter(
-  vt_program *program, const process *process, uint64_t address, uint32_t bits, bool in_other_processes
+  vt_machine *machine, const process *process, uint64_t address, uint32_t bits, bool is_shared
 ) {
   thread *first = NULL;
-  for (size_t place = 0; place < program->thread_count; place++) {
-    thread *thread = program->threads[place];
-    if (thread->waits != FUTEX || thread->address != address || !(thread->bits & bits)) continue;
-    if (in_other_processes ? !thread->is_shared : thread->process != process) continue;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *thread = machine->threads[place];
+    if (thread->waits != FUTEX || !(thread->bits & bits)) continue;
+    bool is_same = thread->process == process && thread->address == address;
+    if (!is_same && !(is_shared && shares_futex(thread, process, address))) continue;
     if (!first || thread->order < first->order) first = thread;
   }
   return first;
@@ -25,18 +34,16 @@ static thread *first_waiter(
 
 /// Wakes up to `count` threads, and moves up to `moved` others to the futex at `target`. Returns the number of both.
 static int wake_or_move(
-  vt_program *program, const process *process, uint64_t address, int count, uint32_t bits, bool is_shared,
+  vt_machine *machine, const process *process, uint64_t address, int count, uint32_t bits, bool is_shared,
   uint64_t target, int moved
 ) {
   int done = 0;
   while (done < count || done - count < moved) {
-    thread *waiter = first_waiter(program, process, address, bits, false);
-    // Processes share memory at the same address, because one has forked the other.
-    if (!waiter && is_shared) waiter = first_waiter(program, process, address, bits, true);
+    thread *waiter = first_waiter(machine, process, address, bits, is_shared);
     if (!waiter) break;
     if (done < count) {
       answer(waiter, 0);
-      make_ready(program, waiter);
+      make_ready(machine, waiter);
     } else {
       waiter->address = target;
     }
@@ -45,12 +52,12 @@ static int wake_or_move(
   return done;
 }
 
-int wake(vt_program *program, const process *process, uint64_t address, int count, uint32_t bits, bool is_shared) {
-  return wake_or_move(program, process, address, count, bits, is_shared, 0, 0);
+int wake(vt_machine *machine, const process *process, uint64_t address, int count, uint32_t bits, bool is_shared) {
+  return wake_or_move(machine, process, address, count, bits, is_shared, 0, 0);
 }
 
 /// FUTEX_WAKE_OP: changes one futex, wakes threads on another, and on the first one if its old value compares as asked.
-static int wake_with_operation(vt_program *program, thread *thread, bool is_shared) {
+static int wake_with_operation(vt_machine *machine, thread *thread, bool is_shared) {
   const struct user_regs_struct *registers = &thread->registers;
   uint32_t code = (uint32_t)registers->r9, old = 0;
   uint32_t argument = code >> 12 & 0xFFF, compared = code & 0xFFF;
@@ -75,12 +82,12 @@ static int wake_with_operation(vt_program *program, thread *thread, bool is_shar
   case FUTEX_OP_CMP_GT: holds = (int32_t)old > (int32_t)compared; break;
   case FUTEX_OP_CMP_GE: holds = (int32_t)old >= (int32_t)compared; break;
   }
-  int woken = wake(program, thread->process, registers->rdi, (int)registers->rdx, ~0u, is_shared);
-  if (holds) woken += wake(program, thread->process, registers->r8, (int)registers->r10, ~0u, is_shared);
+  int woken = wake(machine, thread->process, registers->rdi, (int)registers->rdx, ~0u, is_shared);
+  if (holds) woken += wake(machine, thread->process, registers->r8, (int)registers->r10, ~0u, is_shared);
   return woken;
 }
 
-static bool wait_on_futex(vt_program *program, thread *thread, bool has_bits, bool is_realtime, bool is_shared) {
+static bool wait_on_futex(vt_machine *machine, thread *thread, bool has_bits, bool is_realtime, bool is_shared) {
   const struct user_regs_struct *registers = &thread->registers;
   uint32_t value;
   if (!read_memory(thread, registers->rdi, &value, sizeof value)) {
@@ -95,35 +102,35 @@ static bool wait_on_futex(vt_program *program, thread *thread, bool has_bits, bo
   if (registers->r10) {
     int64_t duration = read_duration(thread, registers->r10, 1);
     // With bits, the timeout is a moment and not a duration.
-    if (has_bits) duration -= clock_reading(program, thread, is_realtime ? CLOCK_REALTIME : CLOCK_MONOTONIC);
-    due = moment_after(program, duration);
+    if (has_bits) duration -= clock_reading(machine, thread, is_realtime ? CLOCK_REALTIME : CLOCK_MONOTONIC);
+    due = moment_after(machine, duration);
   }
-  if (due <= program->monotonic) {
-    if (looks_too_often(program, thread, 10)) return false;
+  if (due <= machine->monotonic) {
+    if (looks_too_often(machine, thread, 10)) return false;
     answer(thread, -ETIMEDOUT);
     return true;
   }
   thread->address = registers->rdi;
   thread->bits = has_bits ? (uint32_t)registers->r9 : ~0u;
   thread->is_shared = is_shared;
-  block(program, thread, FUTEX, due);
+  block(machine, thread, FUTEX, due);
   return false;
 }
 
-bool handle_futex(vt_program *program, thread *thread) {
+bool handle_futex(vt_machine *machine, thread *thread) {
   const struct user_regs_struct *registers = &thread->registers;
   bool is_shared = !(registers->rsi & FUTEX_PRIVATE_FLAG), is_realtime = registers->rsi & FUTEX_CLOCK_REALTIME;
   uint32_t value = 0;
   int64_t result;
   switch (registers->rsi & FUTEX_CMD_MASK) {
-  case FUTEX_WAIT: return wait_on_futex(program, thread, false, is_realtime, is_shared);
-  case FUTEX_WAIT_BITSET: return wait_on_futex(program, thread, true, is_realtime, is_shared);
+  case FUTEX_WAIT: return wait_on_futex(machine, thread, false, is_realtime, is_shared);
+  case FUTEX_WAIT_BITSET: return wait_on_futex(machine, thread, true, is_realtime, is_shared);
   case FUTEX_WAKE:
-    result = wake(program, thread->process, registers->rdi, (int)registers->rdx, ~0u, is_shared);
+    result = wake(machine, thread->process, registers->rdi, (int)registers->rdx, ~0u, is_shared);
     break;
   case FUTEX_WAKE_BITSET:
     result = wake(
-      program, thread->process, registers->rdi, (int)registers->rdx, (uint32_t)registers->r9, is_shared);
+      machine, thread->process, registers->rdi, (int)registers->rdx, (uint32_t)registers->r9, is_shared);
     break;
   case FUTEX_CMP_REQUEUE:
     if (!read_memory(thread, registers->rdi, &value, sizeof value) || value != (uint32_t)registers->r9) {
@@ -133,12 +140,12 @@ bool handle_futex(vt_program *program, thread *thread) {
     // fall through
   case FUTEX_REQUEUE:
     result = wake_or_move(
-      program, thread->process, registers->rdi, (int)registers->rdx, ~0u, is_shared, registers->r8,
+      machine, thread->process, registers->rdi, (int)registers->rdx, ~0u, is_shared, registers->r8,
       (int)registers->r10);
     // Only the other kind of call counts the threads that were moved.
     if ((registers->rsi & FUTEX_CMD_MASK) == FUTEX_REQUEUE && result > (int)registers->rdx) result = (int)registers->rdx;
     break;
-  case FUTEX_WAKE_OP: result = wake_with_operation(program, thread, is_shared); break;
+  case FUTEX_WAKE_OP: result = wake_with_operation(machine, thread, is_shared); break;
   // Locks with priority inheritance. Libraries then use plain ones.
   default: result = -ENOSYS;
   }

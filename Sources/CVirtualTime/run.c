@@ -1,4 +1,4 @@
-// Runs the threads of a program, one at a time, until all of them wait.
+// Runs the threads of a machine, one at a time, until all of them wait.
 
 #if defined(__linux__) && defined(__x86_64__)
 #define _GNU_SOURCE
@@ -16,40 +16,40 @@
 
 // MARK: The next thread
 
-static thread *next_ready_thread(vt_program *program) {
+static thread *next_ready_thread(vt_machine *machine) {
   thread *first = NULL;
   size_t count = 0;
-  for (size_t place = 0; place < program->thread_count; place++) {
-    thread *thread = program->threads[place];
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *thread = machine->threads[place];
     if (thread->waits != READY) continue;
     count++;
     if (!first || thread->order < first->order) first = thread;
   }
-  if (!program->shuffles_threads || count < 2) return first;
+  if (count < 2 || !first->process->program->shuffles_threads) return first;
+  vt_program *program = first->process->program;
   program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
   size_t chosen = (program->shuffle >> 33) % count;
   for (size_t place = 0;; place++) {
-    if (program->threads[place]->waits == READY && chosen-- == 0) return program->threads[place];
+    if (machine->threads[place]->waits == READY && chosen-- == 0) return machine->threads[place];
   }
 }
 
-static bool fire_alarm(vt_program *program) {
-  for (process *process = program->processes; process; process = process->next) {
-    if (process->alarm > program->monotonic) continue;
-    process->alarm = process->alarm_interval ? moment_after(program, process->alarm_interval) : NEVER;
-    kill(process->pid, SIGALRM);
-    interrupt(program, process, NULL, SIGALRM);
+static bool end_killed_process(vt_machine *machine) {
+  for (process *process = machine->processes; process; process = process->next) {
+    if (!process->is_killed) continue;
+    kill(process->pid, SIGKILL);
+    end_process(machine, process, 0, SIGKILL);
     return true;
   }
   return false;
 }
 
 /// Ends the wait that was due first. Returns false if none is due.
-static bool end_due_wait(vt_program *program) {
+static bool end_due_wait(vt_machine *machine) {
   thread *first = NULL;
-  for (size_t place = 0; place < program->thread_count; place++) {
-    thread *thread = program->threads[place];
-    if (thread->due > program->monotonic) continue;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *thread = machine->threads[place];
+    if (thread->due > machine->monotonic) continue;
     if (!first || thread->due < first->due || (thread->due == first->due && thread->order < first->order)) first = thread;
   }
   if (!first) return false;
@@ -58,125 +58,75 @@ static bool end_due_wait(vt_program *program) {
   case SLEEP: answer(first, (long)first->registers.orig_rax == SYS_rt_sigtimedwait ? -EAGAIN : 0); break;
   case FILES:
     if (!has_ready_file(first)) {
-      end_file_wait(program, first);
+      end_file_wait(machine, first);
       return true;
     }
     break;
-  case NAP:
-    forget_files(first);
-    first->has_napped = true;
-    if (!handle_call(program, first)) return true;
-    first->has_napped = false;
-    break;
+  case SOCKET: first->repeats_call = true; break;
+  case NAP: first->has_napped = first->repeats_call = true; break;
   default: break;
   }
-  make_ready(program, first);
+  make_ready(machine, first);
   return true;
 }
 
-static bool wake_for_files(vt_program *program) {
+static bool wake_for_files(vt_machine *machine) {
   thread *first = NULL;
-  for (size_t place = 0; place < program->thread_count; place++) {
-    thread *thread = program->threads[place];
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *thread = machine->threads[place];
     if (thread->waits != FILES || (first && first->order < thread->order)) continue;
     if (has_ready_file(thread)) first = thread;
   }
   if (!first) return false;
-  bool is_repeated = first->is_repeated;
-  first->is_repeated = false;
-  if (is_repeated && !handle_call(program, first)) return true;
-  make_ready(program, first);
+  make_ready(machine, first);
   return true;
 }
 
-static int64_t next_moment(const vt_program *program) {
-  int64_t next = NEVER;
-  for (size_t place = 0; place < program->thread_count; place++) {
-    if (program->threads[place]->due < next) next = program->threads[place]->due;
-  }
-  for (const process *process = program->processes; process; process = process->next) {
-    if (process->alarm < next) next = process->alarm;
+static int64_t next_moment(const vt_machine *machine) {
+  int64_t next = next_timer(machine);
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    if (machine->threads[place]->due < next) next = machine->threads[place]->due;
   }
   return next;
 }
 
-vt_state vt_run(vt_program *program, int64_t monotonic, int64_t wall) {
-  if (program->state.has_ended || program->state.trouble) return program->state;
-  if (monotonic != program->monotonic || wall != program->wall) program->is_clock_shown = false;
-  program->monotonic = monotonic;
-  program->wall = wall;
-  program->looks = program->turns_now = program->writes_now = 0;
-  program->state.reads_wall = program->state.writes_files = false;
-  while (!program->state.has_ended && !program->state.trouble) {
-    pass_input(program);
-    thread *next = next_ready_thread(program);
-    if (next && ++program->turns_now > MOST_TURNS) {
-      program->state.next = monotonic + SECOND / 100000;
-      return program->state;
-    }
+vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
+  for (process *process = machine->processes; process; process = process->next) process->is_clock_shown = false;
+  machine->monotonic = monotonic;
+  machine->wall = wall;
+  machine->looks = machine->turns_now = 0;
+  machine->state = (vt_state){.doubt = machine->state.doubt};
+  while (machine->turns_now < MOST_TURNS) {
+    if (end_killed_process(machine)) continue;
+    for (vt_program *program = machine->programs; program; program = program->next) pass_input(program);
+    thread *next = next_ready_thread(machine);
     if (next) {
-      run_thread(program, next);
-    } else if (!fire_alarm(program) && !end_due_wait(program) && !wake_for_files(program)) {
-      take_output(program);
-      note_wall_readings(program);
-      program->state.next = next_moment(program);
-      return program->state;
+      machine->turns_now++;
+      run_thread(machine, next);
+    } else if (!fire_timer(machine) && !deliver_signal(machine) && !end_due_wait(machine) && !wake_for_files(machine)) {
+      break;
     }
   }
-  program->state.next = NEVER;
-  return program->state;
+  close_sockets(machine);
+  note_wall_readings(machine);
+  machine->state.next = machine->turns_now < MOST_TURNS ? next_moment(machine) : monotonic + SECOND / 100000;
+  return machine->state;
 }
 
-// MARK: Standard input and output, and files
+// MARK: Standard input and output
 
 void vt_write(vt_program *program, const char *bytes, size_t count) {
-  if (program->state.has_ended) return;
-  program->most_looks = 1000;
-  program->unread.bytes = realloc(program->unread.bytes, program->unread.count + count);
-  memcpy(program->unread.bytes + program->unread.count, bytes, count);
-  program->unread.count += count;
+  if (!program->first || !program->streams[0].inode) return;
+  program->most_looks = MOST_LOOKS;
+  memcpy(extend(&program->streams[0].pending, count), bytes, count);
 }
 
-size_t vt_read(vt_program *program, const char **bytes) {
-  size_t count = program->written.count;
-  *bytes = program->written.bytes;
-  program->written.count = 0;
+size_t vt_read(vt_program *program, int stream, const char **bytes) {
+  buffer *pending = &program->streams[stream].pending;
+  size_t count = pending->count;
+  *bytes = pending->bytes;
+  pending->count = 0;
   return count;
-}
-
-bool vt_next_sync(vt_program *program, vt_sync *sync) {
-  for (size_t place = 0; place < program->thread_count; place++) {
-    thread *thread = program->threads[place];
-    if (thread->waits != SYNC || thread->is_sync_told) continue;
-    thread->is_sync_told = true;
-    sync->number = thread->sync;
-    sync->inode = thread->synced_inode;
-    memcpy(sync->path, thread->synced_path, sizeof sync->path);
-    return true;
-  }
-  return false;
-}
-
-void vt_finish_sync(vt_program *program, uint64_t number, bool succeeded) {
-  for (size_t place = 0; place < program->thread_count; place++) {
-    thread *thread = program->threads[place];
-    if (thread->waits != SYNC || thread->sync != number) continue;
-    answer(thread, succeeded ? thread->sync_result : -EIO);
-    make_ready(program, thread);
-    return;
-  }
-}
-
-void vt_end(vt_program *program) {
-  if (program->first) end_process(program, program->first, 0, SIGKILL);
-  stop_watching(program);
-  close(program->input);
-  close(program->output);
-  free(program->folder);
-  free(program->threads);
-  free(program->written.bytes);
-  free(program->unread.bytes);
-  free(program);
 }
 
 int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) {
@@ -195,45 +145,31 @@ int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) {
   return written;
 }
 
-uint64_t vt_stops(const vt_program *program) { return program->stops; }
-
 #else
 
 #include "include/CVirtualTime.h"
 #include <errno.h>
+#include <unistd.h>
 
-// Other systems cannot run programs on virtual time.
+// Other systems cannot create a machine, so the functions that need one are never called.
 
-bool vt_is_possible(const char **reason) {
-  *reason = "programs run on virtual time only on Linux with an x86-64 processor";
-  return false;
-}
-vt_program *vt_start(const vt_command *command) {
-  (void)command;
+vt_machine *vt_create(const vt_settings *settings, const char **step) {
+  *step = "virtual time, which needs Linux on an x86-64 processor";
   errno = ENOSYS;
   return 0;
 }
-vt_state vt_run(vt_program *program, int64_t monotonic, int64_t wall) {
-  (void)program, (void)monotonic, (void)wall;
-  return (vt_state){.has_ended = true};
-}
-void vt_write(vt_program *program, const char *bytes, size_t count) { (void)program, (void)bytes, (void)count; }
-size_t vt_read(vt_program *program, const char **bytes) {
-  (void)program, (void)bytes;
-  return 0;
-}
-bool vt_next_sync(vt_program *program, vt_sync *sync) {
-  (void)program, (void)sync;
-  return false;
-}
-void vt_finish_sync(vt_program *program, uint64_t number, bool succeeded) { (void)program, (void)number, (void)succeeded; }
-void vt_end(vt_program *program) { (void)program; }
-int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) {
-  (void)descriptor, (void)bytes, (void)count;
-  return -1;
-}
-uint64_t vt_stops(const vt_program *program) {
-  (void)program;
-  return 0;
-}
+int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) { return write(descriptor, bytes, count); }
+void vt_destroy(vt_machine *machine) {}
+int vt_pid(const vt_machine *machine) { return 0; }
+vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) { return (vt_state){0}; }
+vt_program *vt_start(vt_machine *machine, const vt_command *command) { return 0; }
+vt_status vt_status_of(const vt_program *program) { return (vt_status){0}; }
+void vt_end(vt_machine *machine, vt_program *program) {}
+void vt_write(vt_program *program, const char *bytes, size_t count) {}
+size_t vt_read(vt_program *program, int stream, const char **bytes) { return 0; }
+const char *vt_call_name(int call) { return 0; }
+bool vt_next_sync(vt_machine *machine, vt_sync *sync) { return false; }
+void vt_finish_sync(vt_machine *machine, uint64_t number, bool succeeded) {}
+void vt_set_disk_full(vt_machine *machine, bool is_full) {}
+void vt_wake_socket(vt_machine *machine, int socket) {}
 #endif

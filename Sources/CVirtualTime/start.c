@@ -1,4 +1,5 @@
-// Starts programs.
+// Creates machines and starts programs. Each machine has an init process, a copy of the host that does nothing but start
+// programs. They inherit its namespaces, limits and seccomp filter.
 
 #if defined(__linux__) && defined(__x86_64__)
 #define _GNU_SOURCE
@@ -8,158 +9,293 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sched.h>
+#include <search.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/mman.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
 #include <sys/ptrace.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
-/// Only system calls are allowed here: this is a copy of a process that may have other threads, and their locks.
-static void become(const vt_command *command, int input, int output, int processor, const struct sock_fprog *filter) {
-  for (int signal = 1; signal < 65; signal++) {
-    struct sigaction plain = {.sa_handler = SIG_DFL};
-    sigaction(signal, &plain, NULL);
+/// What the host and the init process tell each other.
+struct launch {
+  const char *failed_step;
+  bool has_random_addresses;
+  /// The next program. Its pointers point into the two arrays.
+  vt_command command;
+  char *pointers[4096];
+  char texts[1 << 18];
+};
+
+/// A new program has the host's ends of its three pipes from this descriptor on, until it is loaded.
+#define HOST_ENDS 20
+
+// MARK: In the init process
+// Only system calls are allowed here: this is a copy of a process that may have other threads, and their locks.
+
+static _Noreturn void load(const vt_command *command) {
+  signal(SIGCHLD, SIG_DFL);
+  setsid();
+  for (int stream = 0; stream < 3; stream++) {
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC)) _exit(errno);
+    dup3(ends[stream == 0], HOST_ENDS + stream, O_CLOEXEC);
+    dup2(ends[stream != 0], stream);
   }
+  if (command->merges_output) dup2(1, 2);
+  execve(command->arguments[0], command->arguments, command->environment);
+  _exit(errno);
+}
+
+static void require(bool succeeded, struct launch *launch, const char *step) {
+  if (succeeded) return;
+  launch->failed_step = step;
+  _exit(errno ? errno : EINVAL);
+}
+
+static void set_limit(int resource, rlim_t value) {
+  struct rlimit limit;
+  getrlimit(resource, &limit);
+  limit.rlim_cur = limit.rlim_max = value < limit.rlim_max ? value : limit.rlim_max;
+  setrlimit(resource, &limit);
+}
+
+static _Noreturn void be_init(const vt_settings *settings, struct launch *launch, const char *users, const char *groups) {
+  // The descriptors were shared and not copied. A copy would keep the sockets of other machines open for a moment.
+  const unsigned unshare = 2;
+  require(!syscall(SYS_close_range, 0, ~0u, unshare), launch, "close_range");
+  for (int number = 1; number < 65; number++) signal(number, number == SIGCHLD ? SIG_IGN : SIG_DFL);
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
   // An interrupt from the terminal is for the host alone.
   setsid();
-  dup2(input, 0);
-  dup2(output, 1);
-  dup2(command->errors, 2);
-  syscall(SYS_close_range, 3, ~0u, 0);
-  if (chdir(command->folder)) _exit(errno);
-  struct rlimit no_dump = {0, 0};
-  setrlimit(RLIMIT_CORE, &no_dump);
-  personality(ADDR_NO_RANDOMIZE);
-  // Host and program take turns, which is faster on one processor.
-  cpu_set_t processors;
-  CPU_ZERO(&processors);
-  CPU_SET((size_t)processor, &processors);
-  sched_setaffinity(0, sizeof processors, &processors);
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  for (int stream = 0; stream < 3; stream++) open("/dev/null", O_RDWR);
+  umask(022);
+  set_limit(RLIMIT_CORE, 0);
+  set_limit(RLIMIT_NOFILE, 4096);
+  set_limit(RLIMIT_STACK, 8 << 20);
+  // A worker of a sweep limits its own address space, of which Java and Go reserve much.
+  set_limit(RLIMIT_AS, RLIM_INFINITY);
+  const char *step = settings->network ? isolate(settings, users, groups) : NULL;
+  require(!step, launch, step);
+  require(!chdir(settings->folder), launch, "entering the working folder");
+  // Some containers refuse this.
+  launch->has_random_addresses = personality(ADDR_NO_RANDOMIZE) < 0;
   prctl(PR_SET_TSC, PR_TSC_SIGSEGV);
-  if (ptrace(PTRACE_TRACEME, 0, 0, 0)) _exit(errno);
-  kill(getpid(), SIGSTOP);
+  require(!ptrace(PTRACE_TRACEME, 0, 0, 0), launch, "ptrace");
+  struct sock_filter code[256];
+  struct sock_fprog filter = {make_filter(code, settings->network), code};
   prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-  if (prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, filter)) _exit(errno);
-  execve(command->path, command->arguments, command->environment);
-  _exit(errno);
-}
-
-/// A filter that stops the program at the traced system calls. All others run at full speed.
-static struct sock_fprog make_filter(void) {
-  struct sock_filter *code = calloc(traced_call_count + 3, sizeof *code);
-  unsigned short length = 0;
-  code[length++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr));
-  for (size_t place = 0; place < traced_call_count; place++) {
-    unsigned char distance = (unsigned char)(traced_call_count - place);
-    code[length++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (unsigned)traced_calls[place], distance, 0);
+  require(!prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), launch, "seccomp");
+  while (true) {
+    __asm__ volatile("int3" ::: "memory");
+    if (!vfork()) load(&launch->command);
   }
-  code[length++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
-  code[length++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_TRACE);
-  return (struct sock_fprog){length, code};
 }
 
-/// Some containers refuse `personality`, without which the addresses of a program are random.
-static bool has_fixed_addresses(pid_t pid) {
+// MARK: Machines
+
+static dev_t device_of(const vt_machine *machine, const char *link) {
   char path[40];
-  unsigned long persona = 0;
-  snprintf(path, sizeof path, "/proc/%d/personality", pid);
-  FILE *file = fopen(path, "re");
-  if (!file) return true;
-  if (fscanf(file, "%lx", &persona) != 1) persona = ADDR_NO_RANDOMIZE;
-  fclose(file);
-  return persona & ADDR_NO_RANDOMIZE;
+  struct stat status;
+  snprintf(path, sizeof path, "/proc/%d/%s", machine->init, link);
+  return stat(path, &status) ? 0 : status.st_dev;
 }
 
-vt_program *vt_start(const vt_command *command) {
-  int input[2], output[2], status;
-  if (pipe2(input, O_CLOEXEC)) return NULL;
-  if (pipe2(output, O_CLOEXEC)) {
-    close(input[0]);
-    close(input[1]);
-    return NULL;
+/// Takes what `isolate` has left in the descriptors 0 and 1 of the init process.
+static bool connect_to_init(vt_machine *machine) {
+  int pidfd = (int)syscall(SYS_pidfd_open, machine->init, 0);
+  if (pidfd < 0) return false;
+  machine->listener = (int)syscall(SYS_pidfd_getfd, pidfd, 0, 0);
+  machine->interfaces = (int)syscall(SYS_pidfd_getfd, pidfd, 1, 0);
+  close(pidfd);
+  if (machine->listener < 0) return false;
+  machine->root_device = device_of(machine, "root");
+  machine->disk_device = device_of(machine, "cwd");
+  return true;
+}
+
+static void prepare_host(void) {
+  // The host has a descriptor for each socket and process of each machine.
+  struct rlimit files;
+  getrlimit(RLIMIT_NOFILE, &files);
+  if (files.rlim_cur < 65536) files.rlim_cur = files.rlim_max < 65536 ? files.rlim_max : 65536;
+  setrlimit(RLIMIT_NOFILE, &files);
+  // Otherwise each stop of a thread sends SIGCHLD to the host, which takes a fifth of the time of a run.
+  struct sigaction action;
+  sigaction(SIGCHLD, NULL, &action);
+  action.sa_flags |= SA_NOCLDSTOP;
+  sigaction(SIGCHLD, &action, NULL);
+}
+
+vt_machine *vt_create(const vt_settings *settings, const char **step) {
+  prepare_host();
+  vt_machine *machine = malloc(sizeof *machine);
+  *machine = (vt_machine){
+    .patience = settings->patience, .network = settings->network, .context = settings->context, .listener = -1,
+    .interfaces = -1, .created = time(NULL), .hangups = epoll_create1(EPOLL_CLOEXEC),
+    .launch = mmap(NULL, sizeof(struct launch), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0),
+  };
+  if (machine->launch == MAP_FAILED || asprintf(&machine->folder, "%s/", settings->folder) < 0) abort();
+  start_watching(machine, settings->patience);
+  char users[32], groups[32];
+  snprintf(users, sizeof users, "%d %u 1", USER, geteuid());
+  snprintf(groups, sizeof groups, "%d %u 1", USER, getegid());
+  const long namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
+  pid_t pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD | (settings->network ? namespaces : 0), 0, 0, 0, 0);
+  if (!pid) be_init(settings, machine->launch, users, groups);
+  int status = pid < 0 ? 0 : next_stop(pid);
+  if (pid < 0) {
+    *step = settings->network ? "user namespaces" : "another process";
+  } else if (!WIFSTOPPED(status)) {
+    *step = machine->launch->failed_step ? machine->launch->failed_step : "ptrace";
+    errno = WIFEXITED(status) ? WEXITSTATUS(status) : EPERM;
+  } else {
+    machine->init = pid;
+    ptrace(
+      PTRACE_SETOPTIONS, pid, 0,
+      PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACEEXEC
+        | PTRACE_O_TRACEEXIT | PTRACE_O_TRACESECCOMP | PTRACE_O_EXITKILL);
+    if (machine->launch->has_random_addresses) machine->state.doubt = VT_RANDOM_ADDRESSES;
+    if (connect_to_init(machine)) return machine;
+    *step = "pidfd_getfd";
   }
-  struct sock_fprog filter = make_filter();
-  int processor = sched_getcpu();
-  pid_t pid = fork();
-  if (!pid) become(command, input[0], output[1], processor < 0 ? 0 : processor, &filter);
   int error = errno;
-  free(filter.filter);
-  struct stat pipe;
-  fstat(output[1], &pipe);
-  close(input[0]);
-  close(output[1]);
-  if (pid > 0) {
-    while (waitpid(pid, &status, __WALL) < 0 && errno == EINTR) {}
-    error = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
-  }
-  if (pid < 0 || error) {
-    close(input[1]);
-    close(output[0]);
-    errno = error;
-    return NULL;
-  }
-  ptrace(
-    PTRACE_SETOPTIONS, pid, 0,
-    PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACEVFORKDONE
-      | PTRACE_O_TRACEEXEC | PTRACE_O_TRACEEXIT | PTRACE_O_TRACESECCOMP | PTRACE_O_EXITKILL);
-  vt_program *program = calloc(1, sizeof *program);
-  program->input = input[1];
-  program->output = output[0];
-  program->output_inode = pipe.st_ino;
-  program->random = program->shuffle = command->seed;
-  program->shuffles_threads = command->shuffles_threads;
-  program->most_looks = 1000;
-  program->patience = command->patience;
-  // Above all real numbers, so that the two can be told apart. Nodes have different ones.
-  program->first_shown_pid = 5000000 + (pid_t)(next_random(program) % 1000) * 1000;
-  if (asprintf(&program->folder, "%s/", command->folder) < 0) abort();
-  if (!has_fixed_addresses(pid)) program->state.doubt = VT_RANDOM_ADDRESSES;
-  program->first = add_process(program, pid, NULL);
-  thread *first = add_thread(program, pid, program->first);
-  start_watching(program, command->patience);
-  // The call that loads the file is the first one that the filter reports.
-  do {
-    ptrace(PTRACE_CONT, pid, 0, 0);
-    status = wait_for(program, first);
-  } while (status >> 16 == PTRACE_EVENT_SECCOMP);
-  if (status >> 16 != PTRACE_EVENT_EXEC) {
-    // The file cannot be executed. The exit code is the error.
-    unsigned long end = 0;
-    ptrace(PTRACE_GETEVENTMSG, pid, 0, &end);
-    ptrace(PTRACE_CONT, pid, 0, 0);
-    vt_end(program);
-    errno = WEXITSTATUS((int)end);
-    return NULL;
-  }
-  prepare_image(program, first);
-  fcntl(program->input, F_SETFL, O_NONBLOCK);
-  fcntl(program->output, F_SETFL, O_NONBLOCK);
-  return program;
+  vt_destroy(machine);
+  errno = error;
+  return NULL;
 }
 
-bool vt_is_possible(const char **reason) {
-  int status = 0;
-  pid_t pid = fork();
-  if (!pid) _exit(ptrace(PTRACE_TRACEME, 0, 0, 0) ? 1 : 0);
-  while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {}
-  if (pid < 0 || !WIFEXITED(status) || WEXITSTATUS(status)) {
-    *reason = "this system does not allow ptrace";
-    return false;
+int vt_pid(const vt_machine *machine) { return machine->init; }
+
+void vt_destroy(vt_machine *machine) {
+  if (machine->init) {
+    kill(machine->init, SIGKILL);
+    reap(machine->init);
   }
-  int self = (int)syscall(SYS_pidfd_open, getpid(), 0);
-  int copy = self < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, self, self, 0);
-  if (self >= 0) close(self);
-  if (copy >= 0) close(copy);
-  if (copy < 0) *reason = "this system does not allow pidfd_getfd, which Linux has since version 5.6";
-  return copy >= 0;
+  release_processor();
+  stop_watching(machine);
+  for (size_t number = 0; number < machine->socket_capacity; number++) {
+    if (machine->sockets[number]) free_socket(machine, machine->sockets[number]);
+  }
+  close(machine->listener);
+  close(machine->interfaces);
+  close(machine->hangups);
+  munmap(machine->launch, sizeof *machine->launch);
+  tdestroy(machine->inodes, free);
+  free(machine->sockets);
+  free(machine->scratch);
+  free(machine->folder);
+  free(machine->threads);
+  free(machine);
+}
+
+// MARK: Programs
+
+/// Copies a command to where the init process can read it. Returns false if it is too long.
+static bool share(struct launch *launch, const vt_command *command) {
+  launch->command = *command;
+  char *const **lists[] = {&launch->command.arguments, &launch->command.environment};
+  size_t pointers = 0, length = 0;
+  for (size_t list = 0; list < COUNT(lists); list++) {
+    char *const *text = *lists[list];
+    for (*lists[list] = launch->pointers + pointers; *text; length += strlen(*text++) + 1) {
+      if (pointers + 2 >= COUNT(launch->pointers) || length + strlen(*text) >= sizeof launch->texts) return false;
+      launch->pointers[pointers++] = strcpy(launch->texts + length, *text);
+    }
+    launch->pointers[pointers++] = NULL;
+  }
+  return true;
+}
+
+/// Lets the init process run to its next stop that is not about a signal from others, and returns the event.
+static int continue_init(const vt_machine *machine) {
+  int status;
+  do {
+    ptrace(PTRACE_CONT, machine->init, 0, 0);
+    status = next_stop(machine->init);
+  } while (WIFSTOPPED(status) && WSTOPSIG(status) != SIGTRAP);
+  return status >> 16;
+}
+
+static void take_streams(vt_machine *machine, vt_program *program, const thread *thread, bool has_no_input) {
+  for (int stream = has_no_input; stream < 3; stream++) {
+    open_file pipe;
+    if (!borrow(machine, thread, HOST_ENDS + stream, &pipe)) continue;
+    fcntl(pipe.copy, F_SETFL, O_NONBLOCK);
+    program->streams[stream].pipe = pipe.copy;
+    program->streams[stream].inode = pipe.inode;
+    if (stream) pipe.inode->output = &program->streams[stream].pending;
+  }
+}
+
+/// Runs a new process until it has loaded its executable file. Returns the `errno` if it cannot.
+static int await_image(vt_machine *machine, thread *thread, bool has_no_input) {
+  while (true) {
+    ptrace(PTRACE_CONT, thread->tid, 0, 0);
+    int event = next_stop(thread->tid) >> 16;
+    if (event == PTRACE_EVENT_EXEC) return 0;
+    if (event != PTRACE_EVENT_SECCOMP) return ENOEXEC;
+    ptrace(PTRACE_GETREGS, thread->tid, 0, &thread->registers);
+    if (thread->registers.orig_rax == SYS_exit_group) return (int)thread->registers.rdi;
+    take_streams(machine, thread->process->program, thread, has_no_input);
+  }
+}
+
+vt_program *vt_start(vt_machine *machine, const vt_command *command) {
+  bool fits = share(machine->launch, command);
+  if (!fits || continue_init(machine) != PTRACE_EVENT_VFORK) {
+    errno = fits ? EAGAIN : E2BIG;
+    return NULL;
+  }
+  unsigned long pid = 0;
+  ptrace(PTRACE_GETEVENTMSG, machine->init, 0, &pid);
+  next_stop((pid_t)pid);
+  vt_program *program = malloc(sizeof *program);
+  *program = (vt_program){
+    .random = command->seed, .shuffle = command->seed, .shuffles_threads = command->shuffles_threads,
+    .most_looks = MOST_LOOKS, .next = machine->programs,
+  };
+  machine->programs = program;
+  // Above all real numbers, so that the two can be told apart. Nodes have different ones.
+  if (!machine->last_shown_tid) machine->last_shown_tid = 4999999 + (pid_t)(next_random(program) % 1000) * 1000;
+  program->first = add_process(machine, program, (pid_t)pid, NULL);
+  thread *first = add_thread(machine, (pid_t)pid, program->first);
+  int error = await_image(machine, first, command->has_no_input);
+  if (error) {
+    vt_end(machine, program);
+  } else {
+    prepare_image(machine, first);
+  }
+  continue_init(machine);
+  errno = error;
+  return error ? NULL : program;
+}
+
+vt_status vt_status_of(const vt_program *program) { return program->status; }
+
+void vt_end(vt_machine *machine, vt_program *program) {
+  end_program(machine, program, VT_KILLED, SIGKILL);
+  close_sockets(machine);
+  vt_program **link = &machine->programs;
+  while (*link != program) link = &(*link)->next;
+  *link = program->next;
+  for (int stream = 0; stream < 3; stream++) {
+    free(program->streams[stream].pending.bytes);
+    if (!program->streams[stream].inode) continue;
+    program->streams[stream].inode->output = NULL;
+    close(program->streams[stream].pipe);
+  }
+  free(program);
 }
 #endif

@@ -87,13 +87,13 @@ static void *look_after_programs(void *unused) {
   return NULL;
 }
 
-void start_watching(vt_program *program, int patience) {
+void start_watching(vt_machine *machine, int patience) {
   static bool is_started;
-  program->watch = calloc(1, sizeof *program->watch);
-  program->watch->most_waiting_ticks = patience * TICKS;
+  machine->watch = calloc(1, sizeof *machine->watch);
+  machine->watch->most_waiting_ticks = patience * TICKS;
   pthread_mutex_lock(&lock);
-  program->watch->next = watches;
-  watches = program->watch;
+  machine->watch->next = watches;
+  watches = machine->watch;
   if (!is_started) {
     pthread_t watchdog;
     is_started = !pthread_create(&watchdog, NULL, look_after_programs, NULL);
@@ -102,27 +102,26 @@ void start_watching(vt_program *program, int patience) {
   pthread_mutex_unlock(&lock);
 }
 
-void stop_watching(vt_program *program) {
+void stop_watching(vt_machine *machine) {
   pthread_mutex_lock(&lock);
   for (struct watch **link = &watches; *link; link = &(*link)->next) {
-    if (*link != program->watch) continue;
-    *link = program->watch->next;
+    if (*link != machine->watch) continue;
+    *link = machine->watch->next;
     break;
   }
   pthread_mutex_unlock(&lock);
-  free(program->watch);
+  free(machine->watch);
 }
 
-void begin_watch(vt_program *program, const thread *thread) {
-  program->watch->pid = thread->process->pid;
-  program->watch->beat++;
-  program->watch->tid = thread->tid;
+void begin_watch(vt_machine *machine, const thread *thread) {
+  machine->watch->pid = thread->process->pid;
+  machine->watch->beat++;
+  machine->watch->tid = thread->tid;
 }
 
-bool end_watch(vt_program *program) {
-  program->watch->tid = 0;
-  return program->watch->stopped == program->watch->beat;
-}
+void end_watch(vt_machine *machine) { machine->watch->tid = 0; }
 
-bool was_waiting(const vt_program *program) { return program->watch->was_waiting; }
+bool has_stopped_thread(const vt_machine *machine) { return machine->watch->stopped == machine->watch->beat; }
+
+bool was_waiting(const vt_machine *machine) { return machine->watch->was_waiting; }
 #endif

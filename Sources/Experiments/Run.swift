@@ -117,9 +117,10 @@ package struct Run: Sendable {
     _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint], states: [UInt64] = [],
     while goesOn: @escaping () -> Bool
   ) -> RunResult? where J.Watched == P {
-    let recording = simulation.recording()
+    var recording = simulation.recording()
     var checker = simulation.checker
     checker.finish(at: simulation.now)
+    checker.complete(&recording)
     let clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now)
     let live = liveNodes(of: simulation)
     let spreads = checker.spreads

@@ -53,8 +53,11 @@ extension RunResult {
     var found = recording.unmadeChoices.map {
       Finding(name: "choices", outcome: .inconclusive, detail: "the pinned choice \(choices[$0]) was never made")
     }
-    found += neverServed.map {
-      Finding(name: "operations", outcome: .inconclusive, detail: "no `\($0)` succeeded, so nothing depended on it")
+    for name in neverServed {
+      var detail = "no `\(name)` succeeded, so nothing depended on it"
+      let last = recording.history.last { "\($0.name)" == name && $0.kind != .invoke && !$0.isCutShort }
+      if case .text(let error)? = last?.fields.first?.value { detail += "; the last error was: \(error)" }
+      found.append(Finding(name: "operations", outcome: .inconclusive, detail: detail))
     }
     if stop == .budget {
       found.append(

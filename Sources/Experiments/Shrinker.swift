@@ -272,7 +272,7 @@ package struct Shrinker {
       let changed = change(best.scenario)
       guard changed != best.scenario else { continue }
       // Some changes affect all random choices, so other seeds are tried too.
-      _ = take([changed] + reseeded(changed, seeds), stage)
+      _ = take([changed] + reseeded(changed, usesRealProcesses ? 0 : seeds), stage)
     }
   }
 }

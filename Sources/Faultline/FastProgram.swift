@@ -15,7 +15,7 @@ import World
 public protocol FastProgram: Program {
   /// The node `id` of a cluster of `nodes` nodes, with the default settings, as it is whenever its process starts.
   init(id: NodeID, nodes: Int)
-  /// The source of client requests; nil, the default, if there are none.
+  /// The source of client requests; nil if there are none.
   static var requests: Requests? { get }
   /// The properties that scenario files can set.
   static var settings: [Setting<Self>] { get }
@@ -27,10 +27,14 @@ public protocol FastProgram: Program {
 }
 
 extension FastProgram {
+  /// There are no requests by default.
   public static var requests: Requests? { nil }
+  /// There are no settings by default.
   public static var settings: [Setting<Self>] { [] }
+  /// There are no rules by default.
   public static var rules: [Rule<Self>] { [] }
 
+  /// Runs the simulation, specialized for the conforming type.
   @inlinable
   public static func run(_ loop: inout EventLoop<Self>) {
     loop.stop = loop.simulation.pointee.run(until: loop.end, budget: loop.budget)

@@ -39,6 +39,7 @@ extension RunStore.File {
         RunStore.File("linearizability.txt", Array(($0.text + "\n").utf8)),
       ]
     }
+    let output = recording.output.lines.isEmpty ? [] : [RunStore.File(OutputLog.name, OutputLog.file(recording))]
     return [
       RunStore.File("summary.json", summary.summaryJSON()),
       RunStore.File("history.jsonl", HistoryLines.lines(recording)),
@@ -54,7 +55,7 @@ extension RunStore.File {
         TapeFile.name,
         TapeFile.lines(result.tape(version: Version.current), choices: ScenarioWriter.choices(scenario))),
       RunStore.File("scenario.yaml", Array(ScenarioWriter.yaml(scenario).utf8)),
-    ] + (explanation ?? [])
+    ] + (explanation ?? []) + output
   }
 }
 

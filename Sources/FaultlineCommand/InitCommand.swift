@@ -15,7 +15,7 @@ struct InitCommand: ParsableCommand {
       faultline init gossip.yaml --workload broadcast -- python3 node.py
       """)
 
-  static let workloads = Scenario.programs.flatMap { $0.workloads }
+  static let workloads = Scenario.programs.filter { $0.replacesName }.flatMap { $0.workloads }.map(\.name)
 
   @Argument(help: "The scenario file to write.", completion: .file(extensions: ["yaml", "yml"]))
   var path: String
@@ -94,7 +94,7 @@ struct InitCommand: ParsableCommand {
         + "  # - {at: 12s, for: 5s, partition: {isolate: n1}}\n  # - {at: 14s, for: 1s, crash: n1}"
     // These nodes may have no reason to talk to each other, and then a partition would have no effect.
     default:
-      VirtualProcess.obstacle == nil
+      VirtualMachine.obstacle == nil
         ? "  # One random node is paused for two seconds.\n  - {at: 5s, for: 2s, pause: random}"
         : "  # One random node crashes, and starts again after two seconds.\n  - {at: 5s, for: 2s, crash: random}"
     }

@@ -45,6 +45,7 @@ struct ReplayCommand: AsyncParsableCommand {
 
   func run() async throws {
     let folder = try RunFolder(path: path, choices: choose)
+    try folder.scenario.requireMachine(path)
     Interruption.listen()
     FreedMemory.keepForNextRun()
     announce(folder)
@@ -154,6 +155,7 @@ extension Run {
   init(at path: String, seed: UInt64?, settings: [String] = []) throws {
     if ScenarioFiles.isScenario(path) {
       let scenario = try ScenarioReader.read(path: path, settings: ScenarioFiles.settings(settings))
+      try scenario.requireMachine(path)
       self.init(scenario, seed: seed, telemetry: .off)
       return
     }
@@ -161,6 +163,7 @@ extension Run {
       throw ValidationError("--set goes with a scenario file; the folder of a run has one that is settled")
     }
     let folder = try RunFolder(path: path)
+    try folder.scenario.requireMachine(path)
     folder.tellVersion()
     self.init(folder.scenario, seed: seed ?? folder.seed, telemetry: .off)
   }

@@ -50,6 +50,9 @@ struct Runner {
       )
       throw ExitCode.interrupted
     }
+    if let twin, !command.quiet, twin.map(\.digest) == summaries.map(\.digest) {
+      Terminal.tell("A second process had the same \(runs.count == 1 ? "digest" : "digests").\n")
+    }
     try finish(summaries)
   }
 

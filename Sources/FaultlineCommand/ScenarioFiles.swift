@@ -10,10 +10,24 @@ struct ScenarioFile: Sendable {
   let scenario: Scenario
 }
 
+extension Scenario {
+  /// - Throws: `CommandError` with the code 69 if this machine lacks something that the scenario needs.
+  func requireMachine(_ path: String) throws {
+    if let obstacle = cluster.program.settings.obstacle { throw CommandError(.missingTool, "\(path): \(obstacle)") }
+  }
+}
+
 /// Reads the scenarios that the command line names as files and folders. All are read before any of them runs.
 enum ScenarioFiles {
-  /// - Throws: `ExitCode` 65, after one error message on standard error for each bad file.
+  /// Reads scenarios in order to run them.
   static func read(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
+    let files = try validate(paths, settings: settings)
+    for file in files { try file.scenario.requireMachine(file.path) }
+    return files
+  }
+
+  /// - Throws: `ExitCode` 65, after one error message on standard error for each bad file.
+  static func validate(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
     let settings = try Self.settings(settings)
     return try each(paths) { path throws(ScenarioError) in
       let scenario = try ScenarioReader.read(

@@ -70,11 +70,11 @@ struct ShrinkCommand: ParsableCommand {
         ExitCode(Verdict.inconclusive.exitCode),
         "\(scenario.name), seed \(seed): the run does not fail; expected one that does")
     }
-    let sentence = sentence(of: shrinker.best)
     shrinker.shrink()
     searchEnd = end
     if pin { shrinker.pin() }
     line.clear()
+    let sentence = sentence(of: shrinker.best)
     let command = Invocation.command(["run", file])
     let head = story(shrinker, scenario.name, seed, start.elapsed) + ["", command]
     let smallest = ScenarioWriter.brief(shrinker.scenario.named(scenario.name), comments: [sentence, ""] + head)
@@ -101,9 +101,17 @@ struct ShrinkCommand: ParsableCommand {
 
   private func story(_ shrinker: Shrinker, _ name: String, _ seed: UInt64, _ time: Nanoseconds) -> [String] {
     let (before, after) = (shrinker.before, shrinker.size)
+    let cluster = shrinker.scenario.cluster
+    let keepsNodes =
+      cluster.nodes.count > 1
+      && cluster.nodes.indices.allSatisfy { cluster.program.settings.without(node: $0) == nil }
+    let minimal =
+      keepsNodes
+      ? "No single fault or operation can be left out. Leaving out nodes was not tried."
+      : "Nothing can be left out of it: no fault, no operation, no node alone."
     let end =
       shrinker.isMinimal
-      ? "Nothing can be left out of it: no fault, no operation, no node alone."
+      ? minimal
       : "The search ended before everything was tried: it may be smaller still."
     let seeds =
       shrinker.isPinned

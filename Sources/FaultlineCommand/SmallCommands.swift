@@ -25,7 +25,7 @@ struct ValidateCommand: ParsableCommand {
   var quiet = false
 
   func run() throws {
-    let files = try ScenarioFiles.read(paths, settings: settings.texts)
+    let files = try ScenarioFiles.validate(paths, settings: settings.texts)
     if !quiet { ScenarioFiles.tellLeftovers(in: paths) }
     for file in files where !quiet {
       if show {
@@ -46,7 +46,7 @@ struct ListCommand: ParsableCommand {
   var paths: [String] = []
 
   func run() throws {
-    let files = try ScenarioFiles.read(paths.isEmpty ? try Self.subjects() : paths)
+    let files = try ScenarioFiles.validate(paths.isEmpty ? try Self.subjects() : paths)
     ScenarioFiles.tellLeftovers(in: paths)
     for file in files {
       let scenario = file.scenario

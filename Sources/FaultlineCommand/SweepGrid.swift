@@ -39,6 +39,7 @@ struct SweepGrid {
     var grid = SweepGrid()
     var places: [String: String] = [:]
     for (file, points) in files {
+      try file.scenario.requireMachine(file.path)
       let name = file.scenario.name
       if let other = places[name] {
         throw CommandError(

@@ -22,7 +22,10 @@ struct SweepWorkerCommand: ParsableCommand {
     signal(SIGINT, SIG_IGN)
     signal(SIGTERM, SIG_IGN)
     Self.endWithSweep()
-    var limit = rlimit(rlim_cur: rlim_t(memory), rlim_max: rlim_t(memory))
+    // The hard limit stays, so that hosted processes can lift this one.
+    var limit = rlimit()
+    _ = getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
+    limit.rlim_cur = min(rlim_t(memory), limit.rlim_max)
     _ = setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
     FreedMemory.keepForNextRun()
     var scenarios: [Int: Scenario] = [:]

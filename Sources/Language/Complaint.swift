@@ -90,3 +90,8 @@ private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
   }
   return previous[right.count]
 }
+
+extension Place {
+  /// The folder of the file, with a slash at its end; empty for the working folder.
+  package var folder: String { file.lastIndex(of: "/").map { String(file[...$0]) } ?? "" }
+}

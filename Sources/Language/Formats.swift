@@ -153,3 +153,29 @@ extension Format {
       write: { $0.map(self.write) ?? word }, schema: ["anyOf": [schema, ["const": .text(word)]]])
   }
 }
+
+extension Format<[String: String]> {
+  /// A map with any keys, and texts as values.
+  package static let texts = Format(
+    read: { field throws(ScenarioError) in
+      guard case .map(let entries) = field.value.content else {
+        throw field.mismatch(expected: "a map such as {LOG_LEVEL: debug}")
+      }
+      var texts: [String: String] = [:]
+      for entry in entries {
+        let value = Field(name: "\(field.name).\(entry.key)", keyPlace: entry.place, value: entry.value)
+        texts[entry.key] = try value.text("a text")
+      }
+      return texts
+    },
+    write: { texts in
+      Spelling.map(texts.sorted { $0.key < $1.key }.map { (Spelling.quoted($0.key), Spelling.quoted($0.value)) })
+    },
+    schema: ["type": "object", "additionalProperties": ["type": ["string", "number", "boolean"]]])
+}
+
+extension Format<String> {
+  package static let text = Format(
+    read: { field throws(ScenarioError) in try field.text("a text") }, write: Spelling.quoted,
+    schema: ["type": "string"])
+}

@@ -66,6 +66,14 @@ public struct StepContext: Sendable {
     return value
   }
 
+  /// Adds bytes that are in no effect to the process's digest, such as the output of a real process.
+  package mutating func fold(_ bytes: [UInt8]) {
+    var digest = Digest()
+    digest.fold(drawn)
+    digest.fold(bytes: bytes)
+    drawn = digest.words.low
+  }
+
   @inlinable
   mutating func nextOccurrence(_ slot: Int) -> UInt64 {
     let occurrence = draws.counts[slot]

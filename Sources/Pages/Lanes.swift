@@ -26,8 +26,8 @@ struct Lanes {
     fileprivate(set) var clock: [Piece] = []
     /// While its disk holds writes that are not synced.
     fileprivate(set) var disk: [Piece] = []
-    /// What it wrote to standard error, if it is a real process.
-    fileprivate(set) var errors: [Piece] = []
+    /// The lines that it wrote, if it is a real process. Lines that are close in time share a piece.
+    fileprivate(set) var output: [Piece] = []
   }
 
   /// By process; empty lanes if there is no trace.
@@ -40,7 +40,7 @@ struct Lanes {
     if let trace = record.trace {
       let end = trace.end.nanoseconds
       var scenes = all.map { _ in [String: String]() }
-      let names: Set = ["condition", "role", "term", "mode", "incidents", "clock", "disk", "standard error"]
+      let names: Set = ["condition", "role", "term", "mode", "incidents", "clock", "disk"]
       for (process, at, name, value) in trace.changes(of: names) {
         scenes[process][name] = value.isEmpty ? nil : value
         switch name {
@@ -48,11 +48,20 @@ struct Lanes {
           let kind = value.contains("behind") ? "clock behind" : "clock"
           all[process].clock.change(to: value.isEmpty ? nil : (kind, value), at: at, until: end, merges: true)
         case "disk": all[process].disk.change(to: value.isEmpty ? nil : ("disk", ""), at: at, until: end)
-        case "standard error":
-          all[process].errors.change(to: value.isEmpty ? nil : ("errors", value), at: at, until: end)
         default: all[process].role.change(to: Self.role(scenes[process]), at: at, until: end)
         }
       }
+    }
+    let spacing = max(1, record.summary.virtualNS / 2_000)
+    for (_, lines) in record.output.lines.grouped(by: { [Int64($0.process), $0.at.nanoseconds / spacing] }) {
+      let (at, highlighted) = (lines[0].at.nanoseconds, lines.filter(\.isHighlighted))
+      let shown = (highlighted.isEmpty ? lines : highlighted).prefix(4).map { String($0.text.prefix(200)) }
+      let label =
+        shown.joined(separator: "\n") + (lines.count > shown.count ? "\nand \(lines.count - shown.count) more" : "")
+      all[lines[0].process].output.append(
+        Piece(
+          from: at, until: at + 1, kind: highlighted.isEmpty ? "output" : "output highlighted", first: label,
+          last: label))
     }
     self.all = all
     let nodes = record.trace?.nodes ?? all.count

@@ -39,10 +39,10 @@ package struct LanesDrawing {
           piece.kind, from: (x(piece.from), y + 2.5), to: (max(x(piece.from) + 2, x(piece.until)), y + 2.5),
           title: "the clock of \(name): \(piece.label)")
       }
-      for piece in lane.errors {
+      for piece in lane.output {
         svg.line(
-          "errors", from: (x(piece.from), y + 3), to: (x(piece.from), y + row - 4),
-          title: "standard error of \(name): \(piece.label)")
+          piece.kind, from: (x(piece.from), y + 3), to: (x(piece.from), y + row - 4),
+          title: "output of \(name): \(piece.label)")
       }
       if !lane.disk.isEmpty { draw(disk: lane.disk, name, y + row - 3, &svg) }
     }

@@ -36,6 +36,7 @@ package struct RunPage {
         if isFailure, record.trace != nil { messages(&html) }
         timeline(&html)
         if !isFailure, record.trace != nil { messages(&html) }
+        output(&html)
         RunTables(record, story).write(into: &html)
       },
       after: { html in
@@ -87,7 +88,7 @@ package struct RunPage {
         <div class="picture" id="timeline" tabindex="0" role="application" \
         aria-label="Timeline: arrow keys pan and choose a process, plus and minus zoom, Home shows all">\
         \(LanesDrawing(record, lanes).markup(alone: false))</div>
-        \(Self.lanesLegend(record.trace?.names ?? []))
+        \(Self.lanesLegend(record.trace?.names ?? [], hasOutput: !record.output.lines.isEmpty))
         """
     }
   }
@@ -109,6 +110,28 @@ package struct RunPage {
         <div class="look" id="look" aria-live="polite"><p class="quiet">Choose a process at a moment to see its state there, \
         or a message to see all that led to it and came of it.</p></div></div>
         """
+    }
+  }
+
+  /// The most lines of one process that the page has.
+  private static let mostLines = 1_000
+
+  private func output(_ html: inout Markup) {
+    guard !record.output.lines.isEmpty else { return }
+    html.element("section id=\"output\"") { html in
+      html.element("h2", "What the processes wrote")
+      for (process, lines) in record.output.lines.grouped(by: \.process).sorted(by: { $0.key < $1.key }) {
+        let name = record.processes[process]
+        let before = lines.count { $0.at.nanoseconds <= story.moment ?? 0 }
+        let shown = lines.prefix(max(Self.mostLines, before + Self.mostLines / 4)).suffix(Self.mostLines)
+        html.element("details") { html in
+          html.element("summary", "\(name): \(HumanFormat.count(UInt64(lines.count), "line"))")
+          if shown.count < lines.count {
+            html.note("\(shown.count) lines are shown. The file \(OutputLog.name) has all.")
+          }
+          html.table(rows: shown.map { [.moment($0.at.nanoseconds, of: name), .text($0.text)] })
+        }
+      }
     }
   }
 
@@ -140,19 +163,20 @@ package struct RunPage {
   // MARK: Static parts
 
   /// - Parameter names: the names of the state variables that processes have in the trace.
-  private static func lanesLegend(_ names: [String]) -> Markup {
+  private static func lanesLegend(_ names: [String], hasOutput: Bool) -> Markup {
     let roles: Markup = "Lanes are coloured by term: <b>strong</b> leads, pale follows, dashed stands for election."
     let modes: Markup = "Lanes show the loop's mode: pale healthy, pink degraded, red critical, green recovering."
-    let lanes: Markup = names.contains("role") ? roles : names.contains("mode") ? modes : ""
-    let errors: Markup =
-      names.contains("standard error")
-      ? "<span><svg width=\"10\" height=\"14\"><path class=\"errors\" d=\"M5 0v14\"/></svg>standard error</span>"
+    let lanes: Markup =
+      names.contains("role") && names.contains("term") ? roles : names.contains("mode") ? modes : ""
+    let output: Markup =
+      hasOutput
+      ? "<span><svg width=\"10\" height=\"14\"><path class=\"output\" d=\"M5 0v14\"/></svg>it wrote a line: point at the mark to read it</span>"
       : ""
     return """
-      <div class="legend"><span>\(lanes)</span><span>Dark: down. Grey: paused.</span><span>↯ amber: a fault, on the lanes that it touches.</span>
+      <div class="legend"><span>\(lanes)</span><span>Dark: down. Dark grey: paused.</span><span>↯ amber: a fault, on the lanes that it touches.</span>
       <span><svg width="30" height="10"><path class="clock" d="M0 5h28"/></svg>its clock is ahead</span>
       <span><svg width="30" height="10"><path class="clock behind" d="M0 5h28"/></svg>behind</span>
-      <span><svg width="30" height="10"><path class="disk level-1" d="M0 5h14"/><path class="disk level-4" d="M14 5h14"/></svg>its disk holds writes not synced yet: seldom, all the time</span>\(errors)
+      <span><svg width="30" height="10"><path class="disk level-1" d="M0 5h14"/><path class="disk level-4" d="M14 5h14"/></svg>its disk holds writes not synced yet: seldom, all the time</span>\(output)
       <span><svg width="30" height="10"><path class="availability" d="M0 5h28"/></svg>how many of the operations succeeded</span>
       <span>Red line: a violation.</span><span>Blue frame: what is shown message by message.</span>
       <span>Drag or use the arrow keys to pan; Ctrl and the wheel, pinch, or + and − to zoom; ] for the next fault.</span></div>

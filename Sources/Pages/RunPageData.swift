@@ -90,7 +90,7 @@ struct RunPageData {
 
   private mutating func addLanes() {
     let pieces = lanes.all.enumerated().flatMap { process, lane in
-      [("role", lane.role), ("clock", lane.clock), ("disk", lane.disk), ("errors", lane.errors)].flatMap {
+      [("role", lane.role), ("clock", lane.clock), ("disk", lane.disk), ("output", lane.output)].flatMap {
         strip, pieces in
         pieces.map { (process: process, strip: strip, piece: $0) }
       }

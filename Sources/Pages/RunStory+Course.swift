@@ -15,14 +15,20 @@ extension RunStory {
 
   func findCourse() -> [Turn] {
     guard let moment else { return [] }
-    var turns = faultTurns + roleTurns + linkTurns() + loopTurns
+    let highlights = record.output.lines.filter(\.isHighlighted).map {
+      Turn(at: $0.at.nanoseconds, text: "\(record.processes[$0.process]) logs: \($0.text.prefix(200))")
+    }
+    var turns = faultTurns + highlights + roleTurns + linkTurns() + loopTurns
     if let explanation = record.explanation, summary.violations.isEmpty {
       // A history that is not linearizable is explained by operations on its key. Events before the first of these
-      // explain nothing.
+      // explain nothing, unless a fault was still acting then.
       let operations = (explanation.order.suffix(Self.longest / 2) + [explanation.operation]).map {
-        Turn(at: $0.call_ns, text: $0.text)
+        Turn(
+          at: $0.call_ns,
+          text: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
       }
-      let begin = operations.map(\.at).min() ?? 0
+      let first = operations.map(\.at).min() ?? 0
+      let begin = record.strikes.filter { $0.from < first && first < $0.until ?? .max }.map(\.from).max() ?? first
       turns = turns.filter { $0.at >= begin } + operations
     }
     turns = turns.filter { $0.at <= moment }
@@ -34,7 +40,7 @@ extension RunStory {
         turns[$0]
       }
     }
-    turns = Array(turns.suffix(Self.longest))
+    turns = Array(turns.suffix(highlights.isEmpty ? Self.longest : 2 * Self.longest))
     for violation in summary.violations.prefix(3) {
       turns.append(
         Turn(at: violation.atNS, text: "\(violation.invariant) is broken"))
@@ -43,6 +49,21 @@ extension RunStory {
   }
 
   private static let longest = 8
+
+  /// The sender of the message after which a real process has ended an operation; nil if that is not known.
+  private func lastSender(to operation: UInt64) -> String? {
+    guard !record.output.lines.isEmpty,
+      record.operations.contains(where: { $0.number == operation && $0.outcome == .ok }),
+      let trace = record.trace, let end = trace.operations.first(where: { $0.number == operation })?.answeredIn,
+      end > 0
+    else { return nil }
+    let last = trace.events[Int(end) - 1]
+    let arrivals = trace.events[..<Int(end)].reversed().prefix { $0.at == last.at }.filter {
+      $0.kind == .message && $0.process == last.process && $0.detail > 0
+    }
+    let senders = arrivals.map { trace.messages[Int($0.detail) - 1].from }.distinct
+    return senders.count == 1 ? trace.processes[Int(senders[0])] : nil
+  }
 
   private var faultTurns: [Turn] {
     record.strikes.flatMap { strike -> [Turn] in

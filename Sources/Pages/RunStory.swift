@@ -220,6 +220,7 @@ package struct RunStory {
 
   private static func plural(_ what: String) -> String {
     if what.hasSuffix("by its own account") { return what.replacing("by its own", with: "by their own") }
+    if what == "leader" { return "leaders at the same time" }
     for role in ["follower", "candidate"] {
       if let range = what.firstRange(of: role) {
         return what[..<range.lowerBound] + role + "s" + what[range.upperBound...]

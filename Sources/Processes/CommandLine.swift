@@ -8,9 +8,8 @@ extension ProcessCommand {
   ///
   /// - Returns: nil if there is no such program.
   package static func resolve(_ words: [String], in folder: String) -> [String]? {
-    let folder = URL(fileURLWithPath: folder.isEmpty ? "." : folder)
     let paths = words.map { word in
-      let path = URL(fileURLWithPath: word, relativeTo: folder).standardizedFileURL.path
+      let path = absolutePath(word, in: folder)
       return !word.isEmpty && FileManager.default.fileExists(atPath: path) ? path : word
     }
     guard let name = words.first, !name.isEmpty else { return nil }
@@ -20,7 +19,7 @@ extension ProcessCommand {
     return [program] + paths.dropFirst()
   }
 
-  private static func isProgram(_ path: String) -> Bool {
+  static func isProgram(_ path: String) -> Bool {
     var isFolder: ObjCBool = false
     return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && !isFolder.boolValue
       && FileManager.default.isExecutableFile(atPath: path)
@@ -38,4 +37,10 @@ extension ProcessCommand {
     for name in ["PATH", "HOME"] { environment[name] = ProcessInfo.processInfo.environment[name] }
     return environment
   }
+}
+
+/// - Parameter folder: what a relative path is relative to; empty for the working folder.
+package func absolutePath(_ path: String, in folder: String) -> String {
+  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: folder.isEmpty ? "." : folder)).standardizedFileURL
+    .path
 }

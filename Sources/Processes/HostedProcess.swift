@@ -10,6 +10,8 @@ package protocol HostedProcess: AnyObject {
   ///   - monotonic: must not decrease.
   ///   - wall: counts from 1970.
   func run(monotonic: Int64, wall: Int64) -> ProcessTurn
+  /// Why the process cannot go on; nil if it can.
+  var end: ProcessEnd? { get }
   /// Returns the lines that the process has written to standard output since the last call.
   func takeLines() -> [[UInt8]]
   /// The same for standard error.
@@ -41,21 +43,41 @@ package struct ProcessCommand: Hashable, Sendable {
   }
 }
 
-/// What a process did until it waited.
-package struct ProcessTurn {
-  /// Words that follow the name of the process.
-  package enum End {
-    case ended(String)
-    /// It would hold up the simulation.
-    case hangs(String)
+/// Why a process cannot go on. The description follows the name of the process.
+package enum ProcessEnd: Equatable, CustomStringConvertible {
+  case exited(Int32)
+  case killed(signal: Int32)
+  case computes
+  case blocked(call: String)
+
+  /// Whether the process was killed because it would have held up the simulation.
+  package var hangs: Bool {
+    switch self {
+    case .exited, .killed: false
+    case .computes, .blocked: true
+    }
   }
 
+  package var description: String {
+    switch self {
+    case .exited(let code): "ended with exit code \(code)"
+    case .killed(let signal): "was ended by signal \(signal) (\(String(cString: strsignal(signal))))"
+    case .computes: "used much processor time without a system call, and may be in an endless loop"
+    case .blocked(let call):
+      "was blocked in the system call \(call), which cannot wait on virtual time; "
+        + "turn off the feature that waits there, such as a file lock, a named pipe or a System V semaphore"
+    }
+  }
+}
+
+/// What a process did until it waited.
+package struct ProcessTurn {
   /// When the process has something to do again, on its monotonic clock in nanoseconds; nil if only input can wake it.
   package let next: Int64?
-  /// Why the process cannot go on; nil if it can.
-  package let end: End?
-  package let readsWall: Bool
-  package let writesFiles: Bool
+  package var readsWall = false
+  package var writesFiles = false
+  /// Whether a write has failed because the disk is full.
+  package var lacksSpace = false
   /// Why the same seed may give another run; nil if it cannot.
   package let doubt: String?
 }
@@ -63,47 +85,33 @@ package struct ProcessTurn {
 /// A file that a process wants to be durable. One of its threads waits until `finish(_:succeeded:)`.
 package struct ProcessSync {
   package let number: UInt64
-  /// A path under which the file can be read now; empty if this is about all files.
+  /// A path under which the file can be read now; empty if it has to be found by its inode.
   let path: String
+  /// 0 if this is about all files.
   let inode: UInt64
+  /// All other bytes are as they were at the last sync.
+  let changed: Range<Int>
 }
 
 package struct ProcessError: Error, CustomStringConvertible {
   package let description: String
 }
 
-/// The file that receives the standard error of a process, in all of its incarnations.
-final class ErrorFile {
-  let writer: FileHandle
-  private let reader: FileHandle
-  private var output = LineBuffer()
-
-  init(_ path: String) throws {
-    let file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
-    guard file >= 0, let reader = FileHandle(forReadingAtPath: path) else {
-      throw ProcessError(description: "cannot write '\(path)': \(String(cString: strerror(errno)))")
-    }
-    writer = FileHandle(fileDescriptor: file, closeOnDealloc: true)
-    self.reader = reader
-    _ = try? reader.seekToEnd()
-  }
-
-  func takeLines() -> [String] {
-    guard let data = try? reader.readToEnd(), !data.isEmpty else { return [] }
-    return data.withUnsafeBytes { output.lines(after: $0) }.map { String(decoding: $0, as: UTF8.self) }
-  }
-}
-
 /// Splits what a process writes into lines, of which the last one may be incomplete.
 struct LineBuffer {
+  private static let longestLine = 64 << 20
   private var rest: [UInt8] = []
 
   /// Returns the lines that are complete with these bytes.
   mutating func lines(after bytes: UnsafeRawBufferPointer) -> [[UInt8]] {
     guard !bytes.isEmpty else { return [] }
     rest += bytes
+    guard bytes.contains(UInt8(ascii: "\n")) else { return rest.count > Self.longestLine ? takeRest() : [] }
     var lines = rest.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map(Array.init)
     rest = lines.removeLast()
     return lines
   }
+
+  /// Returns the incomplete line, if there is one.
+  mutating func takeRest() -> [[UInt8]] { rest.isEmpty ? [] : [exchange(&rest, with: [])] }
 }

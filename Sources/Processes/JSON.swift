@@ -1,4 +1,5 @@
 import Foundation
+import Node
 
 /// A JSON value.
 package enum JSON: Hashable, Sendable {
@@ -83,5 +84,17 @@ extension JSON: Codable {
     var intValue: Int? { nil }
     init(stringValue: String) { self.stringValue = stringValue }
     init?(intValue: Int) { nil }
+  }
+}
+
+extension HistoryValue {
+  package init(_ value: JSON) {
+    switch value {
+    case .null: self = .none
+    case .integer(let integer): self = .integer(integer)
+    case .text(let text): self = .text(text)
+    case .list(let elements): self = .list(elements.map(HistoryValue.init))
+    case .truth, .number, .object: self = .text(value.description)
+    }
   }
 }

@@ -25,7 +25,9 @@ package final class RunFolder {
     }
   }
 
-  package func folder(for node: String) -> NodeFolder { NodeFolder(path: "\(path)/\(node)") }
+  package func folder(for node: String) -> NodeFolder {
+    NodeFolder(path: "\(path)/\(node)", links: "\(path)/\(node).synced")
+  }
 
   /// A folder for the temporary files of a node. If nodes shared one, they would find each other's files there.
   package func temporaryFolder(for node: String) -> String {
@@ -34,80 +36,143 @@ package final class RunFolder {
     return folder
   }
 
-  /// The file with the standard error of a node.
+  /// The file with the standard error of a node that runs in real time.
   package func errors(of node: String) -> String { "\(path)/\(node).stderr" }
 }
 
-/// The working folder of a process, which survives its restarts. Each sync of a file copies its content, so that a power
-/// failure can undo what was not durable.
+/// The working folder of a process, which survives its restarts. Each sync of a file copies the pages that have changed, so
+/// that a power failure can undo what was not durable.
 package final class NodeFolder {
-  package let path: String
-  /// Has a link to each file with a copy. While it exists, no other file can get the inode.
-  private let links: String
-  /// By inode, since a file can be renamed. In ascending order of generation.
-  private var copies: [UInt64: [(generation: UInt64, content: Data)]] = [:]
-  private var copiedBytes = 0
-  /// Older copies are dropped beyond this size.
-  private static let mostBytes = 256 << 20
+  /// A file as it was at a sync. Pages that are missing consist of zeros.
+  private struct Copy {
+    var size = 0
+    var pages: [Int: [UInt8]] = [:]
+  }
 
-  init(path: String) {
+  private static let pageSize = 4_096
+  /// Older syncs cannot be undone beyond this number of pages.
+  private static let mostOldPages = 65_536
+
+  package let path: String
+  private let links: String?
+  /// By inode, since a file can be renamed.
+  private var copies: [UInt64: Copy] = [:]
+  /// What each sync has replaced in `copies`, because a sync can fail or be lost. In ascending order of generation.
+  private var replaced: ArraySlice<(generation: UInt64, inode: UInt64, size: Int, pages: [(Int, [UInt8]?)])> = []
+  private var oldPages = 0
+
+  /// - Parameter links: a folder that gets a link to each file with a copy, so that no other file can get its inode; nil
+  ///   if the file system does not reuse inodes.
+  package init(path: String, links: String? = nil) {
     self.path = path
-    links = path + ".synced"
-    for folder in [path, links] {
+    self.links = links
+    for case let folder? in [path, links] where !FileManager.default.fileExists(atPath: folder) {
       try? FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     }
   }
 
   /// Copies the content of what the process wants to be durable. Generations ascend.
   package func copy(_ sync: ProcessSync, generation: UInt64) {
-    guard sync.path.isEmpty else { return copy(sync.path, sync.inode, generation) }
-    for (path, inode) in files { copy(path, inode, generation) }
+    guard sync.path.isEmpty else { return copy(sync.path, sync.inode, sync.changed, generation) }
+    Self.eachFile(in: path) { if sync.inode == 0 || sync.inode == $1 { copy($0, $1, 0..<Int.max, generation) } }
   }
 
-  private func copy(_ path: String, _ inode: UInt64, _ generation: UInt64) {
-    let content = (try? Data(contentsOf: URL(fileURLWithPath: path))) ?? Data()
-    if copies[inode] == nil { linkat(AT_FDCWD, path, AT_FDCWD, "\(links)/\(inode)", AT_SYMLINK_FOLLOW) }
-    copiedBytes += content.count
-    copies[inode, default: []].append((generation, content))
-    while copiedBytes > Self.mostBytes, copies[inode]!.count > 2 {
-      copiedBytes -= copies[inode]!.removeFirst().content.count
+  /// Makes all files durable as they are, whatever becomes of earlier syncs.
+  package func makeDurable() {
+    Self.eachFile(in: path) { copy($0, $1, 0..<Int.max, 0) }
+    (replaced, oldPages) = ([], 0)
+  }
+
+  private func copy(_ path: String, _ inode: UInt64, _ changed: Range<Int>, _ generation: UInt64) {
+    let file = open(path, O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { return }
+    defer { close(file) }
+    let (size, isNew) = (min(lseek(file, 0, SEEK_END), 1 << 62), copies[inode] == nil)
+    if isNew, let links { linkat(AT_FDCWD, path, AT_FDCWD, "\(links)/\(inode)", AT_SYMLINK_FOLLOW) }
+    var copy = copies.removeValue(forKey: inode) ?? Copy()
+    let bytes = isNew || size < copy.size ? 0..<max(size, copy.size) : changed.clamped(to: 0..<size)
+    let numbers = bytes.lowerBound / Self.pageSize..<((bytes.upperBound - 1) / Self.pageSize + 1)
+    let pages = Self.read(numbers, of: file)
+    let known = numbers.count < copy.pages.count ? Array(numbers) : copy.pages.keys.filter(numbers.contains)
+    var old: [(Int, [UInt8]?)] = []
+    for number in Set(known).union(pages.keys) where copy.pages[number] != pages[number] {
+      old.append((number, exchange(&copy.pages[number], with: pages[number])))
     }
+    replaced.append((generation, inode, exchange(&copy.size, with: size), old))
+    copies[inode] = copy
+    oldPages += old.count
+    while oldPages > Self.mostOldPages, replaced.count > 64 { oldPages -= replaced.removeFirst().pages.count }
+  }
+
+  /// Reads those of the pages that do not consist of zeros. Holes are skipped, because servers reserve large files.
+  private static func read(_ numbers: Range<Int>, of file: Int32) -> [Int: [UInt8]] {
+    let (zeros, seekData) = ([UInt8](repeating: 0, count: pageSize), Int32(3))
+    var pages: [Int: [UInt8]] = [:]
+    var offset = lseek(file, numbers.lowerBound * pageSize, seekData)
+    while offset >= 0, case let number = offset / pageSize, number < numbers.upperBound {
+      var page = zeros
+      if pread(file, &page, pageSize, number * pageSize) > 0, memcmp(page, zeros, pageSize) != 0 {
+        pages[number] = page
+      }
+      offset = lseek(file, (number + 1) * pageSize, seekData)
+    }
+    return pages
   }
 
   /// Restores each file to its last copy up to this generation. The names of files count as durable, so a file without a
   /// copy becomes empty.
   package func restore(to generation: UInt64) {
-    // What was lost must not come back.
-    for inode in copies.keys { copies[inode]!.removeAll { $0.generation > generation } }
-    for (path, inode) in files {
-      let content = copies[inode]?.last?.content ?? Data()
-      guard let file = FileHandle(forWritingAtPath: path) else { continue }
-      try? file.truncate(atOffset: 0)
-      try? file.write(contentsOf: content)
-      try? file.close()
+    while let last = replaced.last, last.generation > generation {
+      copies[last.inode]?.size = last.size
+      for (number, page) in last.pages { copies[last.inode]?.pages[number] = page }
+      oldPages -= replaced.removeLast().pages.count
+    }
+    Self.eachFile(in: path) { path, inode in
+      let (copy, file) = (copies[inode] ?? Copy(), open(path, O_WRONLY | O_TRUNC | O_CLOEXEC))
+      for (number, page) in copy.pages { pwrite(file, page, page.count, number * Self.pageSize) }
+      ftruncate(file, copy.size)
+      close(file)
     }
   }
 
   /// Removes all files, as if the disk had been replaced.
   package func wipe() {
-    for folder in [path, links] {
+    for case let folder? in [path, links] where Self.isFolder(folder) {
+      Self.eachFile(in: folder, keepsModes: false) { _, _ in }
       for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [] {
         try? FileManager.default.removeItem(atPath: folder + "/" + name)
       }
     }
-    copies = [:]
-    copiedBytes = 0
+    (copies, replaced, oldPages) = ([:], [], 0)
   }
 
-  private var files: [(path: String, inode: UInt64)] {
-    let names = (try? FileManager.default.subpathsOfDirectory(atPath: path)) ?? []
-    return names.compactMap { name in
-      let path = path + "/" + name
-      guard let attributes = try? FileManager.default.attributesOfItem(atPath: path),
-        attributes[.type] as? FileAttributeType == .typeRegular,
-        let inode = attributes[.systemFileNumber] as? NSNumber
-      else { return nil }
-      return (path, inode.uint64Value)
+  /// Creates a file directly in the folder.
+  package func create(_ name: String, _ text: String) throws {
+    let file = Self.isFolder(path) ? open("\(path)/\(name)", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600) : -1
+    guard file >= 0 else {
+      throw ProcessError(description: "cannot create '\(name)': \(String(cString: strerror(errno)))")
+    }
+    try FileHandle(fileDescriptor: file, closeOnDealloc: true).write(contentsOf: Array(text.utf8))
+  }
+
+  /// A program could put a link in the place of its folder. For this process, the link would lead to real files.
+  private static func isFolder(_ path: String) -> Bool {
+    var status = stat()
+    return lstat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
+  }
+
+  /// Calls `body` with the path and the inode of each regular file. The program may have taken away its own permissions, so
+  /// they are granted meanwhile.
+  private static func eachFile(in path: String, keepsModes: Bool = true, _ body: (String, UInt64) -> Void) {
+    var status = stat()
+    guard lstat(path, &status) == 0, case let kind = status.st_mode & S_IFMT, kind == S_IFREG || kind == S_IFDIR
+    else { return }
+    let mode = status.st_mode | (kind == S_IFDIR ? 0o700 : 0o600)
+    if mode != status.st_mode { chmod(path, mode) }
+    defer { if mode != status.st_mode, keepsModes { chmod(path, status.st_mode) } }
+    guard kind == S_IFDIR else { return body(path, UInt64(status.st_ino)) }
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] {
+      eachFile(in: path + "/" + name, keepsModes: keepsModes, body)
     }
   }
 }

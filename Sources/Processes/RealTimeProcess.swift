@@ -30,6 +30,7 @@ package final class RealTimeProcess: HostedProcess {
   private var output = LineBuffer()
   /// What the process has not read yet.
   private var unread: [UInt8] = []
+  package private(set) var end: ProcessEnd?
 
   /// - Parameters:
   ///   - folder: the working folder.
@@ -77,15 +78,11 @@ package final class RealTimeProcess: HostedProcess {
   package func run(monotonic: Int64, wall: Int64) -> ProcessTurn {
     start.wait(until: monotonic)
     passInput()
-    var end: ProcessTurn.End?
     if !process.isRunning {
       let code = process.terminationStatus
-      end = .ended(
-        process.terminationReason == .exit ? "ended with exit code \(code)" : "was ended by signal \(code)")
+      end = process.terminationReason == .exit ? .exited(code) : .killed(signal: code)
     }
-    return ProcessTurn(
-      next: monotonic + Self.interval, end: end, readsWall: false, writesFiles: false,
-      doubt: "ran in real time")
+    return ProcessTurn(next: monotonic + Self.interval, doubt: "ran in real time")
   }
 
   package func takeLines() -> [[UInt8]] {
@@ -101,4 +98,26 @@ package final class RealTimeProcess: HostedProcess {
   package func takeErrors() -> [String] { errors.takeLines() }
   package func takeSyncs() -> [ProcessSync] { [] }
   package func finish(_ sync: UInt64, succeeded: Bool) {}
+}
+
+/// The file that receives the standard error of a process, in all of its incarnations.
+private final class ErrorFile {
+  let writer: FileHandle
+  private let reader: FileHandle
+  private var output = LineBuffer()
+
+  init(_ path: String) throws {
+    let file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
+    guard file >= 0, let reader = FileHandle(forReadingAtPath: path) else {
+      throw ProcessError(description: "cannot write '\(path)': \(String(cString: strerror(errno)))")
+    }
+    writer = FileHandle(fileDescriptor: file, closeOnDealloc: true)
+    self.reader = reader
+    _ = try? reader.seekToEnd()
+  }
+
+  func takeLines() -> [String] {
+    guard let data = try? reader.readToEnd(), !data.isEmpty else { return [] }
+    return data.withUnsafeBytes { output.lines(after: $0) }.map { String(decoding: $0, as: UTF8.self) }
+  }
 }

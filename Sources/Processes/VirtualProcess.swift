@@ -1,59 +1,41 @@
 import CVirtualTime
 import Foundation
 
-/// A process that runs on virtual time, with its threads and child processes. The same seed and the same input at the same
-/// times give the same output.
-///
-/// The kernel lets only one thread control a process. Therefore all methods must be called by the thread that has
-/// created the object.
+/// A program on a `VirtualMachine`, with its threads and child processes. It is killed with the object.
 package final class VirtualProcess: HostedProcess {
+  private let machine: VirtualMachine
   private let program: OpaquePointer
-  private let errors: ErrorFile
-  private var output = LineBuffer()
+  private var (output, errors) = (LineBuffer(), LineBuffer())
 
   /// - Parameters:
-  ///   - folder: the working folder.
-  ///   - errors: the path of the file to which standard error is appended.
-  ///   - seed: decides all random numbers that the process gets from the system.
+  ///   - seed: decides all random numbers that the program gets from the system.
+  ///   - hasInput: false if standard input is empty.
+  ///   - mergesOutput: whether standard error goes to standard output.
   /// - Throws: an error whose description names the executable file.
-  package init(_ command: ProcessCommand, folder: String, errors: String, seed: UInt64) throws {
-    let errors = try ErrorFile(errors)
-    let environment = command.environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-    let started = Self.withPointers(to: command.words) { arguments in
-      Self.withPointers(to: environment) { environment in
-        folder.withCString { folder in
-          var settings = vt_command(
-            path: UnsafePointer(arguments[0]), arguments: arguments, environment: environment, folder: folder,
-            errors: errors.writer.fileDescriptor, seed: seed, shuffles_threads: command.shufflesThreads,
-            patience: Int32(command.patience))
-          return vt_start(&settings)
-        }
-      }
+  package init(
+    _ command: ProcessCommand, on machine: VirtualMachine, seed: UInt64, hasInput: Bool = true,
+    mergesOutput: Bool = false
+  ) throws {
+    let texts = CStrings()
+    defer { extendLifetime(texts) }
+    let environment = command.environment.sorted { $0.key < $1.key }.map { texts.keep("\($0.key)=\($0.value)") }
+    program = try (command.words.map(texts.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer { lists in
+      var settings = vt_command(
+        arguments: lists.baseAddress, environment: lists.baseAddress! + command.words.count + 1, seed: seed,
+        shuffles_threads: command.shufflesThreads, has_no_input: !hasInput, merges_output: mergesOutput)
+      if let program = vt_start(machine.machine, &settings) { return program }
+      let reason = String(cString: strerror(errno))
+      throw ProcessError(description: "cannot start '\(command.words[0])': \(reason)")
     }
-    guard let started else {
-      throw ProcessError(description: "cannot start '\(command.words[0])': \(String(cString: strerror(errno)))")
-    }
-    program = started
-    self.errors = errors
+    self.machine = machine
   }
 
-  deinit { vt_end(program) }
-
-  /// Why this machine cannot run processes on virtual time; nil if it can.
-  package static let obstacle: String? = {
-    var reason: UnsafePointer<CChar>?
-    return vt_is_possible(&reason) ? nil : reason.map { String(cString: $0) } ?? "unknown"
-  }()
-
-  private static func withPointers<Result>(
-    to texts: [String], _ body: (UnsafePointer<UnsafeMutablePointer<CChar>?>) -> Result
-  ) -> Result {
-    let copies = texts.map { strdup($0) }
-    defer { for copy in copies { free(copy) } }
-    return (copies + [nil]).withUnsafeBufferPointer { body($0.baseAddress!) }
+  /// A program on a machine of its own that is not isolated.
+  package convenience init(_ command: ProcessCommand, folder: String, seed: UInt64) throws {
+    try self.init(command, on: VirtualMachine(folder: folder, patience: command.patience), seed: seed)
   }
 
-  // MARK: Running
+  deinit { vt_end(machine.machine, program) }
 
   package func write(_ line: [UInt8]) {
     (line + [UInt8(ascii: "\n")]).withUnsafeBytes {
@@ -61,55 +43,38 @@ package final class VirtualProcess: HostedProcess {
     }
   }
 
-  package func run(monotonic: Int64, wall: Int64) -> ProcessTurn {
-    let state = vt_run(program, monotonic, wall)
-    return ProcessTurn(
-      next: state.next == .max ? nil : state.next, end: end(state), readsWall: state.reads_wall,
-      writesFiles: state.writes_files, doubt: doubt(state))
-  }
+  package func run(monotonic: Int64, wall: Int64) -> ProcessTurn { machine.run(monotonic: monotonic, wall: wall) }
+  package func takeSyncs() -> [ProcessSync] { machine.takeSyncs() }
+  package func finish(_ sync: UInt64, succeeded: Bool) { machine.finish(sync, succeeded: succeeded) }
 
-  private func doubt(_ state: vt_state) -> String? {
-    switch state.doubt {
-    case VT_INTERRUPTED: "was interrupted while it computed without a system call"
-    case VT_RANDOM_ADDRESSES: "has random addresses, because this system does not allow fixed ones"
-    default: nil
-    }
-  }
-
-  private func end(_ state: vt_state) -> ProcessTurn.End? {
-    if state.has_ended {
-      return .ended(
-        state.signal == 0
-          ? "ended with exit code \(state.exit_code)"
-          : "was ended by signal \(state.signal) (\(String(cString: strsignal(state.signal))))")
-    }
-    switch state.trouble {
-    case VT_COMPUTES: return .hangs("used much processor time without a system call, and may be in an endless loop")
-    case VT_STUCK:
-      return .hangs("was blocked in system call \(state.call) (x86-64), which is not supported on virtual time")
+  package var end: ProcessEnd? {
+    let status = vt_status_of(program)
+    switch status.condition {
+    case VT_EXITED: return .exited(status.number)
+    case VT_KILLED: return .killed(signal: status.number)
+    case VT_COMPUTED: return .computes
+    case VT_STUCK: return .blocked(call: Self.name(status.number))
     default: return nil
     }
   }
 
-  package func takeLines() -> [[UInt8]] {
+  /// The last system call that the program has made and that is not available on virtual time.
+  package var refusedCall: String? {
+    let call = vt_status_of(program).refused_call
+    return call == 0 ? nil : Self.name(call)
+  }
+
+  private static func name(_ call: Int32) -> String {
+    vt_call_name(call).map { String(cString: $0) } ?? "\(call) (x86-64)"
+  }
+
+  package func takeLines() -> [[UInt8]] { take(1, &output) }
+  package func takeErrors() -> [String] { take(2, &errors).map { String(decoding: $0, as: UTF8.self) } }
+
+  private func take(_ stream: Int32, _ buffer: inout LineBuffer) -> [[UInt8]] {
     var bytes: UnsafePointer<CChar>?
-    let count = vt_read(program, &bytes)
-    return output.lines(after: UnsafeRawBufferPointer(start: bytes, count: count))
+    let count = vt_read(program, stream, &bytes)
+    let lines = buffer.lines(after: UnsafeRawBufferPointer(start: bytes, count: count))
+    return vt_status_of(program).condition == VT_RUNS ? lines : lines + buffer.takeRest()
   }
-
-  package func takeErrors() -> [String] { errors.takeLines() }
-
-  // MARK: Files
-
-  package func takeSyncs() -> [ProcessSync] {
-    var syncs: [ProcessSync] = []
-    var next = vt_sync()
-    while vt_next_sync(program, &next) {
-      let path = withUnsafeBytes(of: next.path) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-      syncs.append(ProcessSync(number: next.number, path: path, inode: next.inode))
-    }
-    return syncs
-  }
-
-  package func finish(_ sync: UInt64, succeeded: Bool) { vt_finish_sync(program, sync, succeeded) }
 }

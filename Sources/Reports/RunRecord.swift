@@ -81,6 +81,7 @@ package struct RunRecord: Sendable {
   /// The smallest scenario that fails in the same way, as `shrink` writes it; nil if there is none.
   package var smallest: String?
   package var trace: EventTrace?
+  package var output = ProcessOutput()
   /// The names of the nodes, followed by those of the clients.
   package var processes: [String] = []
   /// What cannot be shown, with one sentence for each part.
@@ -138,6 +139,7 @@ package struct RunRecord: Sendable {
       if explanation == nil { lacking.append("linearizability.json is damaged: no explanation of it is shown.") }
     }
     if case .success(let bytes) = files(Self.smallestName) { smallest = String(decoding: bytes, as: UTF8.self) }
+    if case .success(let bytes) = files(OutputLog.name) { output = OutputLog.read(bytes, processes: processes) }
     summary.faults = faults.isEmpty ? summary.faults : faults
   }
 

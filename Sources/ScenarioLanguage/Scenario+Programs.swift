@@ -5,6 +5,7 @@ import MeshProgram
 import RaftKVProgram
 import ReplicaProgram
 import Scenarios
+import ServerProgram
 import Synchronization
 import World
 
@@ -13,6 +14,7 @@ extension Scenario {
   package static let programs = included + AddedPrograms.take()
   fileprivate static let included: [any ProgramSettings.Type] = [
     RaftSettings.self, GossipSettings.self, ReplicaSettings.self, MeshSettings.self, ExternalSettings.self,
+    ServerSettings.self,
   ]
 
   /// The measures and rare events of all programs.
@@ -95,7 +97,7 @@ extension ProgramSettings {
   var writtenMeasures: Spelling.Pairs { Self.measureKeys?.write(self) ?? [] }
 
   /// Whether the section stands in the place of the program's name: `program: {command: [./node]}`.
-  static var replacesName: Bool { section == "program" }
+  package static var replacesName: Bool { section == "program" }
 
   /// Describes the section in the documentation and the JSON Schema.
   static func key(_ nodes: [String]) -> Key<Scenario.Cluster> { Key(section, keys(nodes)) }

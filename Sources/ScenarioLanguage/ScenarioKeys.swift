@@ -58,6 +58,10 @@ extension Scenario {
       "name", \.name, .name,
       "The name of the scenario and of its folder of results. It has at most 64 characters: a to z, 0 to 9 and `-`."
     ).required
+    Key(
+      "extends", ["type": "string"],
+      "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`."
+    )
     Key("description", \.description, .text, "What the scenario tests. Reports include this text.").written {
       !$0.description.isEmpty
     }
@@ -89,10 +93,6 @@ extension Scenario {
 }
 
 extension Format<String> {
-  fileprivate static let text = Format(
-    read: { field throws(ScenarioError) in try field.text("a text") }, write: Spelling.quoted,
-    schema: ["type": "string"])
-
   fileprivate static let name = Format(
     read: { field throws(ScenarioError) in
       let expected = "a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 64 characters"

@@ -13,7 +13,9 @@ extension ScenarioReader {
     var seen: Set<Scenario.Expectation> = []
     for element in try field.list("a list of expectations") {
       let expectation = try expectation(element, program, workload: workload)
-      if let type, expectation.isAboutStore, !program.kind.isStore(type) {
+      if let type, expectation.isAboutStore,
+        program.kind.workloads.contains(where: { $0.name == type && !$0.isStore })
+      {
         throw ScenarioError(
           at: element.value.place,
           "this is about a key-value store, which the workload '\(type)' does not use; remove it")
@@ -34,7 +36,8 @@ extension ScenarioReader {
         "'sometimes' judges many runs together and none by itself; expected something of each run too, such as safety"
       )
     }
-    if program.kind.hasClients, !workload, checked == [.safety] {
+    // For real processes, safety says that they start and keep running.
+    if program.kind.hasClients, !program.kind.usesRealProcesses, !workload, checked == [.safety] {
       throw ScenarioError(
         at: field.value.place,
         "without a workload, safety alone proves little; expected a measured expectation too, "

@@ -47,6 +47,7 @@ package enum ScenarioReader {
       throw ScenarioError(
         at: Place(file: file), "the file is empty; expected a scenario, which begins with 'faultline: 1'")
     }
+    try tree.extend()
     for setting in settings { try tree.set(setting.key, to: setting.value) }
     return try scenario(tree, takePoint, takeFormerName, guest)
   }
@@ -59,6 +60,7 @@ package enum ScenarioReader {
     var tree = tree
     for name in try FormerNames.replace(in: &tree) { takeFormerName(name) }
     let fields = try FieldReader(tree, name: "", keys: Scenario.keys.names, later: Grammar.laterTop)
+    if let field = fields.optional("extends") { throw field.keyError("only the file itself can have this key") }
     var scenario = try Scenario.keys.read(fields)
     let span = FaultSpan(duration: scenario.duration, healAt: scenario.healAt)
 
@@ -110,16 +112,16 @@ package enum ScenarioReader {
         "the program '\(cluster.program.name)' has no clients, and so takes no workload; expected one for 'raft-kv' alone"
       )
     }
-    let workload = try Scenario.WorkloadPlan.keys(duration).read(field)
-    let types = cluster.program.kind.workloads
+    let types = cluster.program.kind.workloads.map(\.name)
     if let type = field.inner("type") {
       guard !types.isEmpty else {
         throw type.keyError("the program '\(cluster.program.name)' has a single workload; remove the type")
       }
+      _ = try type.word(of: types)
     } else if !types.isEmpty {
       throw field.error("there is no `type`; expected \(alternatives(types))")
     }
-    return workload
+    return try Scenario.WorkloadPlan.keys(duration).read(field)
   }
 
   /// Rejects damage to records if the nodes are real processes, since their files consist of other things.

@@ -13,7 +13,11 @@ extension ScenarioSchema {
     let head: [(key: String, value: SchemaValue)] = [
       ("$schema", "https://json-schema.org/draft/2020-12/schema"), ("title", "Faultline scenario"),
     ]
-    return .map(head + sections + [("$defs", definitions)])
+    // Another scenario can supply the required keys.
+    let required: SchemaValue = [
+      .map(sections.filter { $0.key == "required" }), ["required": ["name", "extends"]],
+    ]
+    return .map(head + sections.filter { $0.key != "required" } + [("anyOf", required), ("$defs", definitions)])
   }
 
   // MARK: Parts of the cluster

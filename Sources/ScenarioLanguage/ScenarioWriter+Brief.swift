@@ -13,7 +13,9 @@ extension ScenarioWriter {
     // The defaults are those of a minimal scenario with the same duration, program and number of nodes.
     guard let plain = try? ScenarioReader.read(text: bare(scenario), file: "") else { return head + full }
     let defaults = Set(Leaf.all(of: yaml(plain, isBrief: true)).map(\.path))
-    let kept = Leaf.all(of: full).filter { !defaults.contains($0.path) || $0.isRequired }
+    let kept = Leaf.all(of: full).filter {
+      !defaults.contains($0.path) || $0.isRequired(hasType: scenario.workload?.type != nil)
+    }
     let text = head + Leaf.text(kept)
     // Some defaults depend on other values, so leaving out a line may have changed the scenario.
     guard let again = try? ScenarioReader.read(text: text, file: ""), again == scenario else { return head + full }
@@ -21,9 +23,11 @@ extension ScenarioWriter {
   }
 
   private static func bare(_ scenario: Scenario) -> String {
+    // Real processes have no default command, so the defaults of the other sections are read with another program.
+    let program = scenario.cluster.program.kind.usesRealProcesses ? .standard : scenario.cluster.program
     var text =
       "faultline: 1\nname: bare\nduration: \(Units.text(scenario.duration))\n"
-      + "cluster: {nodes: \(scenario.cluster.nodes.count), program: \(scenario.cluster.program.name)}\n"
+      + "cluster: {nodes: \(scenario.cluster.nodes.count), program: \(program.name)}\n"
     if scenario.workload != nil { text += "workload: {rate: 1/s}\n" }
     return text + "expect: [{measure: messages_sent, at_least: 0}]\n"
   }
@@ -36,7 +40,7 @@ extension ScenarioWriter {
     let line: String
 
     /// Whether the line must be written even if it equals the default.
-    var isRequired: Bool {
+    func isRequired(hasType: Bool) -> Bool {
       let first = parents.first ?? line
       let isRequired = ["faultline:", "name:", "duration:", "expect"].contains { first.hasPrefix($0) }
       if first.hasPrefix("cluster") {
@@ -44,6 +48,8 @@ extension ScenarioWriter {
         let isProgram = line.hasPrefix("  program:") && !line.hasSuffix(" \(Scenario.programs[0].name)")
         return line.hasPrefix("  nodes:") || isProgram
       }
+      // A workload with a type has another default mix.
+      if line.hasPrefix("  mix:"), hasType { return true }
       return isRequired || first.hasPrefix("workload") && (line.hasPrefix("  rate:") || line.hasPrefix("  think:"))
     }
 

@@ -16,7 +16,7 @@ extension Scenario.WorkloadPlan {
     ) {
       Key(
         "type", \.type, .workload,
-        "What the clients do with a program of your own: `echo`, `broadcast`, `lin-kv` and others."
+        "What the clients do with a program of your own: `echo`, `broadcast`, `lin-kv` and others. For [servers](servers.md#clients), it is `commands` or `own`."
       ).page("your-own-programs.md#workloads")
       Key(
         "clients", \.clients, .integer(1...1_000),
@@ -24,7 +24,7 @@ extension Scenario.WorkloadPlan {
       Key(
         "rate", \.rate, .rate,
         "The rate of operations over all clients, as a Poisson process. Each operation goes to a random live client."
-      ).otherwise("required without `think`")
+      ).otherwise("required without `think`").written { $0.isGenerated }
       Key(
         "think", \.think, .duration,
         "How long a client waits after the end of an operation before it starts the next one."
@@ -44,13 +44,13 @@ extension Scenario.WorkloadPlan {
       Key(
         "keys", \.operations.keys, .keys,
         "The number of different keys, or their distribution: `{uniform: {count: N}}` or `{zipf: {count: N, exponent: 0.99}}`."
-      )
+      ).written { $0.isGenerated }
       Key("value_size", \.operations.valueSize, .size(8...65_536), "The size of each written value.")
         .written { $0.type == nil }
       Key(
         "timeout", \.timeout, .positiveDuration,
         "The time limit of an operation, including its retries. If no answer arrives in time, the outcome is unknown."
-      )
+      ).written { $0.isGenerated }
       Key(
         "sessions", \.usesSessions, .flag,
         "Whether clients write within sessions, so that a repeated request is applied only once."
@@ -76,8 +76,9 @@ extension Scenario.WorkloadPlan {
   }
 
   private mutating func check(_ fields: FieldReader, _ duration: Nanoseconds) throws(ScenarioError) {
-    let (pace, _) = try fields.exactlyOne(of: ["rate", "think"])
-    if pace == "rate", let inFlight = fields.optional("in_flight") {
+    if isGenerated, try fields.exactlyOne(of: ["rate", "think"]).key == "rate",
+      let inFlight = fields.optional("in_flight")
+    {
       throw ScenarioError(at: inFlight.keyPlace, "\(inFlight.name) goes with 'think'; found it beside 'rate'")
     }
     if let type { try check(type, fields) }
@@ -92,12 +93,15 @@ extension Scenario.WorkloadPlan {
       "\(fields.name): the start, \(Spelling.moment(start)), is not before the stop, \(Spelling.moment(stop))")
   }
 
-  /// Whether the clients use a key-value store.
-  fileprivate var isStore: Bool { type.map { type in Scenario.programs.allSatisfy { $0.isStore(type) } } ?? true }
+  private var kind: WorkloadType? { Scenario.programs.lazy.flatMap { $0.workloads }.first { $0.name == type } }
+  fileprivate var isGenerated: Bool { kind?.isGenerated ?? true }
+  /// Whether the scenario makes the operations of a key-value store.
+  fileprivate var isStore: Bool { isGenerated && kind?.isStore ?? true }
 
   /// Rejects keys that have no meaning for this type of workload.
   private mutating func check(_ type: String, _ fields: FieldReader) throws(ScenarioError) {
-    for key in ["reads", "value_size", "sessions", "retry"] + (isStore ? [] : ["mix"]) {
+    let pacing = isGenerated ? [] : ["rate", "think", "in_flight", "keys", "timeout", "only"]
+    for key in ["reads", "value_size", "sessions", "retry"] + (isStore ? [] : ["mix"]) + pacing {
       guard let field = fields.optional(key) else { continue }
       throw field.keyError("the workload '\(type)' has no such key; remove it")
     }
@@ -169,7 +173,7 @@ extension Format<KeyDistribution> {
 extension Format<String> {
   /// A type of workload of any program.
   fileprivate static var workload: Format {
-    let types = Scenario.programs.flatMap { $0.workloads }
+    let types = Scenario.programs.flatMap { $0.workloads }.map(\.name)
     return Format(
       read: { field throws(ScenarioError) in try field.word(of: types) }, write: Spelling.word,
       schema: ["enum": .words(types)])

@@ -7,6 +7,21 @@ import World
 /// The operations of clients, with their place in the scenario.
 package typealias ClientOperations = (operations: KVWorkload, field: Field)
 
+/// A value of `workload.type`.
+package struct WorkloadType: Sendable {
+  package let name: String
+  /// Whether clients use a key-value store, whose history can be checked.
+  package let isStore: Bool
+  /// Whether the scenario says which operations there are, and when. Otherwise the clients decide this themselves.
+  package let isGenerated: Bool
+
+  package init(_ name: String, isStore: Bool, isGenerated: Bool = true) {
+    self.name = name
+    self.isStore = isStore
+    self.isGenerated = isGenerated
+  }
+}
+
 /// The settings of a program in a scenario, and all that the rest of Faultline knows about the program.
 ///
 /// A new program is a type that conforms to this protocol, and a line in `Scenario.programs`.
@@ -41,9 +56,7 @@ package protocol ProgramSettings: Hashable, Sendable {
   /// Whether a `workload` of clients can use the program, which then serves a key-value store.
   static var hasClients: Bool { get }
   /// The types of workloads among which a scenario has to choose; empty if there is only one.
-  static var workloads: [String] { get }
-  /// Whether a type of workload uses a key-value store, whose history can be judged.
-  static func isStore(_ workload: String) -> Bool
+  static var workloads: [WorkloadType] { get }
   /// The names of hosts that the program needs besides nodes and clients. Faults can cut them off.
   static var services: [String] { get }
   /// Whether the nodes are processes of the operating system. Such a simulation cannot be copied, and its files are real.
@@ -79,6 +92,8 @@ package protocol ProgramSettings: Hashable, Sendable {
 
   /// The time in which the nodes receive requests without clients; nil if there are none.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>?
+  /// Why this machine cannot run a valid scenario, such as a program that is not installed; nil if it can.
+  var obstacle: String? { get }
   /// Whether the nodes use processor time and memory.
   var usesResources: Bool { get }
   func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Member>
@@ -107,8 +122,7 @@ extension ProgramSettings {
   package static var roles: [ProgramTraits.Role] { [] }
   package static var faults: [any Fault.Type] { [] }
   package static var hasClients: Bool { false }
-  package static var workloads: [String] { [] }
-  package static func isStore(_ workload: String) -> Bool { true }
+  package static var workloads: [WorkloadType] { [] }
   package static var services: [String] { [] }
   package static var usesRealProcesses: Bool { false }
   package static var operationsKey: String? { nil }
@@ -124,6 +138,7 @@ extension ProgramSettings {
   package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {}
   package func written(ofVariant place: Int) -> Spelling.Pairs { [] }
   package func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { nil }
+  package var obstacle: String? { nil }
   package var usesResources: Bool { false }
   package func without(node: Int) -> Self? { self }
   package func drawn(by seed: UInt64, in scenario: Scenario) -> Self { self }

@@ -19,7 +19,7 @@ import Telemetry
   @usableFromInline package var fields: [Field]
 
   /// The error of an operation that was still open when the run ended.
-  static let runEnded: StaticText = "run ended"
+  package static let runEnded: StaticText = "run ended"
 
   /// Whether the operation was still open when the run ended, which says nothing about the service.
   package var isCutShort: Bool {
@@ -224,6 +224,7 @@ import Telemetry
   /// The name of each process, by index: `n1`, `n2`, … for nodes and `c1`, … for clients.
   @usableFromInline package var processes: [String]
   @usableFromInline package var history: [HistoryEvent] = []
+  package var output = ProcessOutput()
   @usableFromInline package var spans: [Span] = []
   @usableFromInline package var samples: [MetricSample] = []
   @usableFromInline package var messages = MessageCounts()

@@ -87,6 +87,7 @@ extension Simulation {
 
   /// Ends a stream's connection. Its sender is notified, unless the way back is cut or held.
   @usableFromInline mutating func reset(_ number: Int, _ reason: DropReason) {
+    guard plan.system == nil else { return }
     let wasOpen = links.links[number].state != .closed
     close(number, reason)
     links.links[number].end(reason)

@@ -22,8 +22,12 @@ extension Simulation {
     let key = Entities(processes[index].endpoint.word, UInt64(processes[index].incarnation))
     let choices = choices
     // One crash in four loses everything and one nothing. The others keep a random subset of the sectors.
-    let fate =
-      disks[index].unsynced == .lost || !keepsSectors ? 0 : choices.choose(.crashSurvival, key, 0, below: 4)
+    let fate: UInt64 =
+      if keepsSectors, plan.system != nil {
+        1
+      } else {
+        disks[index].unsynced == .lost || !keepsSectors ? 0 : choices.choose(.crashSurvival, key, 0, below: 4)
+      }
     let kept = cachedOperationsToKeep(of: index)
     if processes[index].disk.cached.count > kept { checker.observeForgetting(process: index) }
     // If the crash loses nothing, the budget had nothing to prevent.

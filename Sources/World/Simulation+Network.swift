@@ -103,7 +103,7 @@ extension Simulation {
     if !profile.loss.isZero || choices.someAreFixed, choices.choose(.loss, key, ordinal, chance: profile.loss) {
       drop(.loss)
       if links.links[number].isChanged { creditLoss(number, kind) }
-      if isStream { reset(number, .reset) }
+      if isStream { resetStream(of: delivery) }
       return
     }
     var leaves = isStream ? max(now, links.links[number].dialling.readyAt) : now
@@ -223,9 +223,7 @@ extension Simulation {
       let from = processes[Int(delivery.from)].endpoint
       let context = delivery.context
       give(.message(delivery.takeMessage(), from: from), to: target, context, mark: 0)
-    case .down:
-      drop(.processDown)
-      if links.links[number].profile.transport == .stream { reset(number, .processDown) }
+    case .down: refuse(delivery)
     }
   }
 

@@ -29,7 +29,7 @@ extension Simulation {
   @usableFromInline mutating func crash(
     _ index: Int, _ reason: StaticText, keepsSectors: Bool = true
   ) -> ProcessDisk<P.Record>.CrashOutcome {
-    precondition(processes[index].state != .down, "who is down cannot crash")
+    precondition(processes[index].state != .down, "a process that is down cannot crash")
     if recorder.isOn { recordEnd(ofProcess: index, reason) }
     advanceLeak(of: index)
     processes[index].state = .down
@@ -41,6 +41,7 @@ extension Simulation {
     processes[index].completed = WriteToken(0)
     for timer in 0..<StepLimits.timers { cancelTimer(TimerID(UInt8(timer)), of: index) }
     let remains = crashDisk(of: index, keepsSectors: keepsSectors)
+    let packets = plan.system?.end(process: index, losesPower: !keepsSectors) ?? []
     incidents.crashes += 1
     incidents.recordsTorn += UInt64(remains.torn)
     processes[index].program = plan.program(of: index, variant: processes[index].variant)
@@ -49,6 +50,7 @@ extension Simulation {
     checker.observeCrash(process: index, at: now)
     telemetry.crash(of: index, reason, at: now)
     operations.lose(of: index, reason, at: now)
+    for (message, to) in packets { transmit(message, from: index, to: to, mark: message.mark, nil) }
     endConnections(of: processes[index].endpoint.host)
     return remains
   }

@@ -8,6 +8,7 @@ import Primitives
   /// The program of each process before its first start, in order of endpoint.
   @usableFromInline package var programs: [P]
   package var interface = ProgramInterface(of: P.self)
+  package var system: (any OperatingSystem<P.Message>)?
   /// Other programs for the same processes, from variant 1 on. Each variant has one for every process.
   @usableFromInline package var variants: [[P]] = []
   /// The number of nodes. Hosts with lower indices are nodes, the others are clients. Each host runs one process.

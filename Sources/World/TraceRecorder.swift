@@ -83,7 +83,7 @@ package enum EventRecording: Sendable {
 
   mutating func send(_ message: EventTrace.Message, _ words: String) {
     trace.messages.append(message)
-    trace.texts.append(words, to: &trace.words)
+    trace.texts.append(words, to: &trace.words, longest: 2_000)
     currentMessage = UInt32(truncatingIfNeeded: trace.messages.count)
   }
 

@@ -8,8 +8,6 @@ package struct TraceTexts: Sendable {
   package static let number: UInt8 = 1
   /// The byte that stands for a hash of sixteen hexadecimal digits. Only the first twelve are kept, as a number.
   package static let hash: UInt8 = 2
-  /// The maximum length in bytes. Longer texts are cut, and end with the number of bytes that are missing.
-  static let longest = 400
 
   /// A column with one text in each row.
   package struct Column: Sendable {
@@ -30,11 +28,12 @@ package struct TraceTexts: Sendable {
 
   package init() {}
 
-  package mutating func append(_ text: String, to column: inout Column) {
+  /// - Parameter longest: the maximum length in bytes. A longer text is cut, and ends with the number of missing bytes.
+  package mutating func append(_ text: String, to column: inout Column, longest: Int = 400) {
     buffer.removeAll(keepingCapacity: true)
     column.starts.append(UInt32(column.numbers.count))
     var text = text
-    text.withUTF8 { takeNumbers(from: $0, into: &column) }
+    text.withUTF8 { takeNumbers(from: $0, upTo: longest, into: &column) }
     column.templates.append(place(of: String(decoding: buffer, as: UTF8.self)))
   }
 
@@ -81,8 +80,10 @@ package struct TraceTexts: Sendable {
   }
 
   /// Extracts numbers of at most fifteen digits without leading zeros, which a double represents exactly.
-  private mutating func takeNumbers(from bytes: UnsafeBufferPointer<UInt8>, into column: inout Column) {
-    let count = min(bytes.count, Self.longest)
+  private mutating func takeNumbers(
+    from bytes: UnsafeBufferPointer<UInt8>, upTo longest: Int, into column: inout Column
+  ) {
+    let count = min(bytes.count, longest)
     var place = 0
     while place < count {
       let start = place

@@ -8,7 +8,7 @@ struct HouseTests {
     .deletingLastPathComponent().appendingPathComponent("Sources")
 
   static let protocols: Set = [
-    "Telemetry", "Compression", "RPC", "Raft", "CRDT", "Membership", "Routing", "ControlLoop", "Node",
+    "Telemetry", "Compression", "RPC", "Raft", "CRDT", "Membership", "Routing", "ControlLoop", "Sockets", "Node",
   ]
   /// Floor 2.
   static let world: Set = [
@@ -37,7 +37,7 @@ struct HouseTests {
       "Transcripts": ["Primitives", "Raft"],
       "Scenarios": ["Primitives", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"],
       // Real processes, which need the machine.
-      "Processes": [],
+      "Processes": ["Primitives", "Node", "Sockets"],
       "ScenarioLanguage": experiments.union(programs),
       "Experiments": experiments.union(["ScenarioLanguage"]),
       "Reports": ["Primitives", "Telemetry", "Node", "World", "Histories", "Outcomes"],
@@ -51,7 +51,7 @@ struct HouseTests {
     ]
     for each in protocols where allowed[each] == nil { allowed[each] = ["Primitives"] }
     for program in programs { allowed[program] = protocols.union(world).union(["Primitives"]) }
-    allowed["ExternalProgram"]!.insert("Processes")
+    for program in ["ExternalProgram", "ServerProgram"] { allowed[program]!.insert("Processes") }
     return allowed
   }()
 

@@ -27,11 +27,11 @@ private final class Tool {
   init(seed: UInt64 = 1, shufflesThreads: Bool = false, patience: Int = 1) throws {
     command = .init([try #require(Self.path)], shufflesThreads: shufflesThreads, patience: patience)
     folder = run.folder(for: "n1")
-    process = try VirtualProcess(command, folder: folder.path, errors: run.errors(of: "n1"), seed: seed)
+    process = try VirtualProcess(command, folder: folder.path, seed: seed)
   }
 
   func restart() throws {
-    process = try VirtualProcess(command, folder: folder.path, errors: run.errors(of: "n1"), seed: 2)
+    process = try VirtualProcess(command, folder: folder.path, seed: 2)
   }
 
   /// Lets time pass until the process answers, and returns its answer, or why there is none.
@@ -44,17 +44,14 @@ private final class Tool {
     while true {
       let turn = process.run(monotonic: now, wall: 946_684_800_000_000_000 + now)
       if let line = process.takeLines().first { return String(decoding: line, as: UTF8.self) }
-      switch turn.end {
-      case .ended(let how), .hangs(let how): return how
-      case nil: break
-      }
+      if let end = process.end { return "\(end)" }
       guard let next = turn.next else { return "waits" }
       now = next
     }
   }
 }
 
-@Suite("Processes on virtual time", .enabled(if: VirtualProcess.obstacle == nil))
+@Suite("Processes on virtual time", .enabled(if: VirtualMachine.obstacle == nil))
 struct HostedProcessTests {
   @Test("A process sees the time that it is given")
   func clock() throws {
@@ -112,6 +109,14 @@ struct HostedProcessTests {
     #expect(tool("random").contains(" "))
   }
 
+  @Test("Descriptors of timers and signals become readable on virtual time")
+  func descriptors() throws {
+    let tool = try Tool()
+    #expect(tool("timerfd") == "3 expirations")
+    #expect(tool("signalfd") == "signal 14")
+    #expect(tool.now / 10_000_000 == 135)
+  }
+
   @Test("A process can stop reading without any harm to the simulation")
   func closedInput() throws {
     let tool = try Tool()
@@ -144,7 +149,10 @@ struct HostedProcessTests {
     "A process that would hold up the simulation is reported",
     arguments: [
       ("compute", "used much processor time without a system call, and may be in an endless loop"),
-      ("lock", "was blocked in system call 73 (x86-64), which is not supported on virtual time"),
+      (
+        "lock",
+        "was blocked in the system call flock, which cannot wait on virtual time; turn off the feature that waits there, such as a file lock, a named pipe or a System V semaphore"
+      ),
       ("exit", "ended with exit code 3"), ("crash", "was ended by signal 11 (Segmentation fault)"),
     ])
   func ends(line: String, end: String) throws {
@@ -204,7 +212,7 @@ struct HostedProcessTests {
   @Test("A file that cannot be executed is an error that names it")
   func noProgram() {
     #expect {
-      try VirtualProcess(.init(["/nowhere"]), folder: "/tmp", errors: "/dev/null", seed: 1)
+      try VirtualProcess(.init(["/nowhere"]), folder: "/tmp", seed: 1)
     } throws: {
       "\($0)" == "cannot start '/nowhere': No such file or directory"
     }

@@ -36,12 +36,12 @@ extension HostileInput {
     .init(
       "nothing as a cluster",
       cluster(""),
-      "4:9: cluster: found nothing; expected a map with nodes, program, raft, gossip, crdt, mesh, restart_after, variants, zones or racks"
+      "4:9: cluster: found nothing; expected a map with nodes, program, raft, gossip, crdt, mesh, server, restart_after, variants, zones or racks"
     ),
     .init(
       "an external program without a command",
       cluster("{nodes: 3, program: external}"),
-      "4:30: cluster.program: found 'external'; expected raft-kv, gossip, crdt or mesh, or your own program: {command: [./node]}"
+      "4:30: cluster.program: found 'external'; expected raft-kv, gossip, crdt, mesh or server, or your own program: {command: [./node]}"
     ),
     .init(
       "an external program that does not exist",
@@ -50,7 +50,7 @@ extension HostileInput {
     .init(
       "an unknown program",
       cluster("{nodes: 3, program: raft}"),
-      "4:30: cluster.program: found 'raft'; expected raft-kv, gossip, crdt or mesh, or your own program: {command: [./node]}; did you mean 'raft-kv'?"
+      "4:30: cluster.program: found 'raft'; expected raft-kv, gossip, crdt, mesh or server, or your own program: {command: [./node]}; did you mean 'raft-kv'?"
     ),
     .init(
       "gossip settings for raft-kv",

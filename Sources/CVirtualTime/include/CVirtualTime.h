@@ -1,10 +1,11 @@
-// Runs an unmodified Linux program on virtual time: its clocks, random numbers, threads and child processes follow from
-// the caller's time and seed alone. The program speaks to the caller through standard input and output.
+// Runs unmodified Linux programs on virtual time: their clocks, random numbers, threads and child processes follow from
+// the caller's time and seeds alone.
 //
-// The host stops the program's threads at the system calls that could tell it about time, chance or other threads
-// (ptrace and seccomp), and answers or delays these calls. One thread runs at a time, until it waits for something.
+// A machine has two clocks, a working folder, and any number of programs. The host stops their threads at the system calls
+// that could tell them about time, chance or other threads (ptrace and seccomp), and answers or delays these calls. One
+// thread runs at a time, until it waits for something.
 //
-// All functions for one program must be called by the thread that has started it.
+// All functions for one machine must be called by the thread that has created it.
 
 #ifndef C_VIRTUAL_TIME_H
 #define C_VIRTUAL_TIME_H
@@ -13,35 +14,77 @@
 #include <stddef.h>
 #include <stdint.h>
 
+typedef struct vt_machine vt_machine;
+/// A process, with all processes that it starts. They end when the first one does.
 typedef struct vt_program vt_program;
 
+// MARK: Sockets
+
+typedef enum {
+  VT_OPEN_STREAM, VT_OPEN_DATAGRAM, VT_BIND, VT_LISTEN, VT_CONNECT, VT_ACCEPT, VT_SEND, VT_RECEIVE, VT_PEEK, VT_SHUTDOWN,
+  VT_CLOSE, VT_LOCAL_ADDRESS, VT_PEER_ADDRESS, VT_CONFIGURE, VT_TAKE_ERROR, VT_COUNT_UNREAD,
+  /// Returns the events of `poll` that the socket has now.
+  VT_POLL,
+} vt_operation;
+
+/// The options of a socket that change what the network does. The units are those of socket(7) and tcp(7).
 typedef struct {
-  /// The path of the executable file.
+  bool reuses_address, reuses_port, is_ipv6, is_ipv6_only, resets_on_close, keeps_alive;
+  int keep_idle, keep_interval, keep_count, user_timeout;
+} vt_socket_options;
+
+/// The IPv4 addresses that stand for `::1`, and for all IPv6 addresses of other hosts.
+enum { VT_IPV6_LOOPBACK = 1, VT_IPV6_OTHER = 2 };
+
+/// What a program does with a TCP or UDP socket.
+typedef struct {
+  vt_operation operation;
+  /// The number that opening or accepting the socket has returned. Numbers are small, and are not used twice.
+  int socket;
+  /// The address that the program names or asks for, in the byte order of the processor.
+  bool has_address;
+  uint32_t ip;
+  uint16_t port;
+  /// What is sent, or room for what is received. `count` is also the backlog of `listen`, and the `how` of `shutdown`.
+  void *bytes;
+  size_t count;
+  vt_socket_options options;
+} vt_socket_call;
+
+/// Carries out a call as a socket that does not block. Returns its result, or a negative `errno`.
+typedef int64_t (*vt_network)(void *context, vt_socket_call *call);
+
+/// Wakes the threads that wait for a socket, because something has arrived there.
+void vt_wake_socket(vt_machine *machine, int socket);
+
+// MARK: Machines
+
+typedef enum { VT_FOLDER, VT_FILE, VT_LINK, VT_MOUNT } vt_entry_kind;
+
+/// A part of the file system of an isolated machine.
+typedef struct {
+  vt_entry_kind kind;
+  /// Relative to the root.
   const char *path;
-  /// Both end with a null pointer.
-  char *const *arguments;
-  char *const *environment;
-  /// The working folder.
+  /// The text of a file, the target of a link, or the real path that is mounted read-only.
+  const char *content;
+} vt_entry;
+
+typedef struct {
+  /// The working folder, as programs see it.
   const char *folder;
-  /// The file that receives standard error.
-  int errors;
-  /// Decides all random numbers that the program gets from the system.
-  uint64_t seed;
-  /// Whether the next thread is chosen at random by the seed, and not the one that has waited longest.
-  bool shuffles_threads;
   /// The seconds of processor time that a thread may use without any system call, and the real seconds that it may wait in the
   /// kernel. Then the program is reported.
   int patience;
-} vt_command;
-
-/// What went wrong with the program, or with its determinism.
-typedef enum {
-  VT_NO_TROUBLE,
-  /// A thread has computed for long without any system call. The caller should end the program.
-  VT_COMPUTES,
-  /// A thread waits in the kernel in a system call that this host does not know. The caller should end the program.
-  VT_STUCK,
-} vt_trouble;
+  /// With a network, the machine is isolated: it has its own sockets, name, user, process numbers and file system (Linux
+  /// namespaces). Without one, the following members are ignored.
+  vt_network network;
+  void *context;
+  const char *name;
+  uint32_t ip;
+  const vt_entry *entries;
+  size_t entry_count;
+} vt_settings;
 
 /// Why the same seed may give another run.
 typedef enum {
@@ -53,59 +96,92 @@ typedef enum {
 } vt_doubt;
 
 typedef struct {
-  /// The next moment at which the program has something to do, on its monotonic clock; INT64_MAX if there is none.
+  /// The next moment at which a program has something to do, on the monotonic clock; INT64_MAX if there is none.
   int64_t next;
-  bool has_ended;
-  /// The exit code; -1 if a signal has ended the program.
-  int exit_code;
-  int signal;
-  vt_trouble trouble;
-  /// The number of the system call of `VT_STUCK`.
-  int call;
-  /// Whether the program has read the wall clock since the last `vt_run`.
-  bool reads_wall;
-  /// Whether the program has written to a file in its folder since the last `vt_run`.
-  bool writes_files;
+  /// What has happened during this `vt_run`: a program has read the wall clock, has written to a file in the working folder,
+  /// or could not write because the disk is full.
+  bool reads_wall, writes_files, lacks_space;
   vt_doubt doubt;
 } vt_state;
 
-/// A file that the program wants to be durable. The thread waits until `vt_finish_sync`.
+/// Returns a null pointer if this system does not allow it. `errno` is then set, and `step` names what has failed.
+vt_machine *vt_create(const vt_settings *settings, const char **step);
+/// All programs must have been given to `vt_end` before.
+void vt_destroy(vt_machine *machine);
+/// The caller finds the files of the machine in `/proc/PID/root`.
+int vt_pid(const vt_machine *machine);
+
+/// Runs the programs until all threads wait. Both times are in nanoseconds, and stand still meanwhile. `monotonic` must not
+/// decrease; `wall` counts from 1970.
+vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall);
+
+// MARK: Programs
+
 typedef struct {
-  uint64_t number;
-  /// A path under which the caller can read the file, and its inode. Without a path, this is about all files.
-  char path[64];
-  uint64_t inode;
-} vt_sync;
+  /// Both end with a null pointer. The first argument is the path of the executable file.
+  char *const *arguments;
+  char *const *environment;
+  /// Decides all random numbers that the program gets from the system.
+  uint64_t seed;
+  /// Whether the next thread is chosen at random by the seed, and not the one that has waited longest.
+  bool shuffles_threads;
+  /// Whether standard input is empty, and whether standard error goes to standard output.
+  bool has_no_input, merges_output;
+} vt_command;
 
-/// Returns whether this machine can run programs on virtual time. If not, `reason` says why, in a static text.
-bool vt_is_possible(const char **reason);
+typedef enum {
+  VT_RUNS,
+  VT_EXITED,
+  VT_KILLED,
+  /// The host has killed the program, because a thread computed for long without any system call.
+  VT_COMPUTED,
+  /// The host has killed the program, because a thread waited in the kernel, in a system call that the host does not know.
+  VT_STUCK,
+} vt_condition;
 
-/// Starts a program, which does nothing before the first `vt_run`. Returns a null pointer and sets `errno` if it cannot be
+typedef struct {
+  vt_condition condition;
+  /// The exit code, the signal, or the number of the system call.
+  int number;
+  /// The last system call that the host has refused although Linux has it; 0 if there is none.
+  int refused_call;
+} vt_status;
+
+/// Starts a program, which does nothing before the next `vt_run`. Returns a null pointer and sets `errno` if it cannot be
 /// started.
-vt_program *vt_start(const vt_command *command);
-
-/// Runs the program until all of its threads wait. Both times are in nanoseconds, and stand still meanwhile. `monotonic`
-/// must not decrease; `wall` counts from 1970.
-vt_state vt_run(vt_program *program, int64_t monotonic, int64_t wall);
+vt_program *vt_start(vt_machine *machine, const vt_command *command);
+vt_status vt_status_of(const vt_program *program);
+/// Kills the program if it still runs, and frees it.
+void vt_end(vt_machine *machine, vt_program *program);
 
 /// Appends to the program's standard input, which it can read from the next `vt_run` on.
 void vt_write(vt_program *program, const char *bytes, size_t count);
+/// Returns what the program has written to standard output (1) or error (2) since the last call. It is valid until the
+/// next `vt_run`.
+size_t vt_read(vt_program *program, int stream, const char **bytes);
 
-/// Returns what the program has written to standard output since the last call. It is valid until the next call of any
-/// function for this program.
-size_t vt_read(vt_program *program, const char **bytes);
+/// The name of a system call in `vt_status`; a null pointer if it is not known.
+const char *vt_call_name(int call);
+
+// MARK: Files
+
+/// A file that a program wants to be durable. The thread waits until `vt_finish_sync`.
+typedef struct {
+  uint64_t number;
+  /// A path under which the caller can read the file, if there is one, and its inode. The inode 0 stands for all files.
+  char path[64];
+  uint64_t inode;
+  /// All bytes outside of this range are as they were at the last sync.
+  int64_t changed_from, changed_until;
+} vt_sync;
 
 /// Returns the next file to be synchronized; false if there is none.
-bool vt_next_sync(vt_program *program, vt_sync *sync);
-void vt_finish_sync(vt_program *program, uint64_t number, bool succeeded);
-
-/// Kills the program if it still runs, and frees it.
-void vt_end(vt_program *program);
+bool vt_next_sync(vt_machine *machine, vt_sync *sync);
+void vt_finish_sync(vt_machine *machine, uint64_t number, bool succeeded);
+/// While the disk is full, files in the working folder cannot grow.
+void vt_set_disk_full(vt_machine *machine, bool is_full);
 
 /// Writes to a descriptor that does not block. Unlike `write`, it sends no signal to this process if the other end is closed.
 int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count);
-
-/// The number of times that the host has stopped a thread, for benchmarks.
-uint64_t vt_stops(const vt_program *program);
 
 #endif

@@ -89,7 +89,7 @@ class Run {
     const { at, event, process, detail, cause, sentIn, took, to, changeIn, changeOf, askedIn, answered } = this.column;
     const { laneOf, pieceFrom, pieceUntil } = this.column;
     // What the lane of each process shows: pieces of four strips, ordered by time.
-    this.lanes = this.processes.map(() => ({ role: [], clock: [], disk: [], errors: [] }));
+    this.lanes = this.processes.map(() => ({ role: [], clock: [], disk: [], output: [] }));
     for (let i = 0; i < laneOf.length; i++) {
       this.lanes[laneOf[i]][this.text('strip', i)].push({
         from: pieceFrom[i] * this.tick, until: pieceUntil[i] * this.tick, kind: this.text('pieceKind', i), label: this.text('pieceLabel', i),

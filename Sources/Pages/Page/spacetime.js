@@ -9,7 +9,8 @@ class Spacetime extends Picture {
     this.hidden = new Set();
     // Without messages between nodes, those of clients are all there is.
     const { from, to } = run.column;
-    this.clients = !from.some((sender, i) => sender < run.nodes && to[i] < run.nodes);
+    this.clients = (run.lanes.some(({ output }, p) => p >= run.nodes && output.length) && run.processes.length <= 12)
+      || !from.some((sender, i) => sender < run.nodes && to[i] < run.nodes);
     element('show-clients').checked = this.clients;
     this.filter = '';
     this.listKinds();

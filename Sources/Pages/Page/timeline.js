@@ -93,7 +93,7 @@ class Timeline extends Picture {
   }
 
   lane(process, y) {
-    const { run, axis, plot } = this, { role, clock, disk, errors } = run.lanes[process], name = run.processes[process], parts = [];
+    const { run, axis, plot } = this, { role, clock, disk, output } = run.lanes[process], name = run.processes[process], parts = [];
     const chosen = this.look.process === process ? ' chosen' : '';
     parts.push(`<text class="label${chosen}" x="4" y="${y + 17}">${escapeText(name)}</text>`);
     parts.push(`<path class="base" d="M${plot.left} ${y + ROW - 0.5}h${plot.width}"/>`);
@@ -124,10 +124,10 @@ class Timeline extends Picture {
         escapeText(`the clock of ${name}: ${label}, from ${moment(from)} to ${moment(until)}`)}</title></path>`);
     }
     if (disk.length) parts.push(this.disk(disk, name, y));
-    for (const [{ from, label }, a] of axis.visible(errors, plot)) {
+    for (const [{ from, kind, label }, a] of axis.visible(output, plot)) {
       if (from < axis.from) continue;
-      parts.push(`<path class="errors" d="M${round(a)} ${y + 3}v${ROW - 7}"><title>${
-        escapeText(`standard error of ${name} at ${moment(from)}: ${label}`)}</title></path>`);
+      parts.push(`<path class="${escapeText(kind)}" d="M${round(a)} ${y + ROW - 4}v${kind === 'output' ? -5 : 7 - ROW}"><title>${
+        escapeText(`output of ${name} at ${moment(from)}: ${label}`)}</title></path>`);
     }
     return parts.join('');
   }

@@ -8,7 +8,7 @@ import Telemetry
 /// (https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md).
 package struct External: Program {
   package typealias Message = ExternalMessage
-  package typealias Record = ExternalRecord
+  package typealias Record = FolderRecord
   package typealias Requests = ExternalRequests
 
   private enum Part: Sendable {
@@ -52,6 +52,9 @@ package struct External: Program {
 
   /// Why a repetition of the run may differ; nil if it cannot.
   var notRepeatable: String? { if case .server(let server) = part { server.notRepeatable } else { nil } }
+
+  /// What a node has written to standard error in the last step.
+  var newErrors: [String] { if case .server(let server) = part { server.newErrors } else { [] } }
 
   /// What a client has read from a node in the last step, besides its requests.
   var reading: ExternalClient.Reading? { if case .client(let client) = part { client.reading } else { nil } }

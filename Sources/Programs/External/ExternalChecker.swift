@@ -16,6 +16,7 @@ package struct ExternalChecker: ProgramChecker {
   private var identifiers: [JSON: Int] = [:]
   private var replicas: ReplicatedValue
   private var logs = ExternalLogs()
+  private var output = ProcessOutput()
   package private(set) var notRepeatable: String?
   package private(set) var violations: [Violation] = []
   package var isViolated: Bool { !violations.isEmpty }
@@ -30,6 +31,7 @@ package struct ExternalChecker: ProgramChecker {
     at now: Instant
   ) {
     if notRepeatable == nil { notRepeatable = program.notRepeatable }
+    for line in program.newErrors { output.append(line, of: process, at: now) }
     if let problem = program.problem { record(problem.invariant, problem.node, now, problem.detail) }
     if let reading = program.reading {
       judge(
@@ -114,6 +116,7 @@ package struct ExternalChecker: ProgramChecker {
     simulation.run(until: end, budget: budget)
   }
 
+  package func complete(_ recording: inout Recording) { recording.output = output }
   package var spreads: [Spread] { replicas.spreads }
   /// An element that was acknowledged must reach every node, even if no node returns it.
   package static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {

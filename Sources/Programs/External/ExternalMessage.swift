@@ -73,15 +73,3 @@ package struct ExternalMessage: WireMessage {
 
   package func fold(into digest: inout Digest) { digest.fold(content.hash) }
 }
-
-/// Stands for the files of a process on the simulated disk, which decides what a crash leaves of them. The files
-/// themselves are in a real folder.
-package struct ExternalRecord: StoredRecord {
-  /// The number of the sync to which the files were durable.
-  let generation: UInt64
-  /// Whether the record also stands for what was written since.
-  let hasLaterWrites: Bool
-
-  package var storedSize: Int { 16 }
-  package func fold(into digest: inout Digest) { digest.fold(generation, hasLaterWrites ? 1 : 0) }
-}

@@ -94,18 +94,6 @@ package struct ExternalOutcome: RecordedOutcome {
   package func fold(into digest: inout Digest) { digest.fold(bytes: Array(kind.rawValue.utf8) + value.bytes) }
 }
 
-extension HistoryValue {
-  fileprivate init(_ value: JSON) {
-    switch value {
-    case .null: self = .none
-    case .integer(let integer): self = .integer(integer)
-    case .text(let text): self = .text(text)
-    case .list(let elements): self = .list(elements.map(HistoryValue.init))
-    case .truth, .number, .object: self = .text(value.description)
-    }
-  }
-}
-
 /// Makes the requests of a workload.
 package struct ExternalRequests: RequestSource {
   package typealias Request = ExternalOperation

@@ -8,17 +8,15 @@ package struct ExternalServer: Sendable {
   /// What belongs to a node in all of its incarnations. The simulation uses it from one thread.
   final class Place: @unchecked Sendable {
     let run: RunFolder
-    let folder: NodeFolder
+    let disk: HostedDisk
     let errors: String
     /// The beginning of the run, for processes that run in real time.
     let start: RealTimeProcess.Start
-    /// The number of syncs so far.
-    var generation: UInt64 = 0
 
     init(_ run: RunFolder, _ start: RealTimeProcess.Start, node: String) {
       self.run = run
       self.start = start
-      folder = run.folder(for: node)
+      disk = HostedDisk(run.folder(for: node))
       errors = run.errors(of: node)
     }
   }
@@ -31,7 +29,6 @@ package struct ExternalServer: Sendable {
 
   private static let wakeTimer = TimerID(0)
   private static let initTimer = TimerID(1)
-  private static let files = FileID(0)
   /// How long a program may take until it answers `init`, and how many messages it may write at one moment.
   private static let mostInitTime = Nanoseconds.seconds(10)
   private static let mostMessages = 100_000
@@ -48,13 +45,10 @@ package struct ExternalServer: Sendable {
   private var waiting: [[UInt8]] = []
   /// When the timer is set to fire, on the monotonic clock.
   private var due: Int64?
-  private var syncs: [UInt64: UInt64] = [:]
-  /// Whether the disk has a record of what was written since the last sync.
-  private var hasLaterWrites = false
   private var (sent, received) = (UInt64(0), UInt64(0))
-  /// The last lines of standard error, and those of the last turn that had any.
+  /// The last lines of standard error, and those of the last step.
   private var errors: [String] = []
-  private var newErrors = ""
+  private(set) var newErrors: [String] = []
   private(set) var problem: ExternalProblem?
   /// Why a repetition of the run may differ; nil if it cannot.
   private(set) var notRepeatable: String?
@@ -69,13 +63,13 @@ package struct ExternalServer: Sendable {
   var details: [(name: StaticText, value: Detail)] {
     let state: StaticText = running == nil ? "has ended" : isInitialized ? "runs" : "starts"
     return [("process", .word(state)), ("sent", .number(sent)), ("received", .number(received))]
-      + (newErrors.isEmpty ? [] : [("standard error", .text(newErrors))])
+      + (errors.last.map { [("last output", .text($0))] } ?? [])
   }
 
   mutating func step(
     _ input: Input<External>, _ context: inout StepContext, _ effects: inout Effects<External>
   ) {
-    problem = nil
+    (problem, newErrors) = (nil, [])
     switch input {
     case .started(let disk): start(disk, &context, &effects)
     case .message(let message, _):
@@ -96,26 +90,18 @@ package struct ExternalServer: Sendable {
   // MARK: Start and end
 
   private mutating func start(
-    _ disk: Recovered<ExternalRecord>, _ context: inout StepContext, _ effects: inout Effects<External>
+    _ disk: Recovered<FolderRecord>, _ context: inout StepContext, _ effects: inout Effects<External>
   ) {
-    if disk.isNewDisk {
-      place.folder.wipe()
-    } else if disk.restarts > 0, !isRealTime {
-      let last = disk[Self.files].prefix.last
-      if last.map({ !$0.hasLaterWrites || $0.generation < place.generation }) ?? true {
-        place.folder.restore(to: last?.generation ?? 0)
-      }
-    }
+    place.disk.recover(disk, losesWrites: isRealTime ? false : nil)
     let seed = context.choose(.processSeed, slot: 0, below: .max)
     do {
       running = Running(
         isRealTime
-          ? try RealTimeProcess(command, folder: place.folder.path, errors: place.errors, since: place.start)
-          : try VirtualProcess(command, folder: place.folder.path, errors: place.errors, seed: seed))
+          ? try RealTimeProcess(command, folder: place.disk.folder.path, errors: place.errors, since: place.start)
+          : try VirtualProcess(command, folder: place.disk.folder.path, seed: seed))
     } catch {
       return end("process-starts", "\(error)", &effects)
     }
-    hasLaterWrites = false
     effects.append(.setTimer(Self.initTimer, after: Self.mostInitTime))
     write([
       "type": "init", "msg_id": 1, "node_id": .text(plan.names[id]),
@@ -123,7 +109,7 @@ package struct ExternalServer: Sendable {
     ])
   }
 
-  private var isRealTime: Bool { command.isRealTime || VirtualProcess.obstacle != nil }
+  private var isRealTime: Bool { command.isRealTime || VirtualMachine.obstacle != nil }
 
   /// Gives the program a message of the simulator itself.
   private func write(_ body: [String: JSON]) {
@@ -150,24 +136,19 @@ package struct ExternalServer: Sendable {
       take(process.takeErrors())
       // The host notes that the clock was read.
       if turn.readsWall { _ = context.wall }
-      if turn.writesFiles, !hasLaterWrites { noteLaterWrites(&effects) }
+      place.disk.take(turn, process.takeSyncs(), &effects)
       let lines = process.takeLines()
       var hasStarted = false
       for line in lines where !line.isEmpty {
         if let problem = pass(line, &hasStarted, &effects) { return end("messages-are-valid", problem, &effects) }
       }
-      switch turn.end {
-      case .ended(let how): return end("process-runs", how, &effects)
-      case .hangs(let how): return end("process-waits", how, &effects)
-      case nil: break
-      }
+      if let how = process.end { return end(how.hangs ? "process-waits" : "process-runs", "\(how)", &effects) }
       if lines.count > Self.mostMessages {
         return end(
           "process-waits",
           "wrote \(lines.count) messages at one moment of virtual time; the limit is \(Self.mostMessages)", &effects
         )
       }
-      for sync in process.takeSyncs() { begin(sync, &effects) }
       // What was waiting reaches the program at the same moment.
       guard hasStarted else { return setTimer(turn.next, context, &effects) }
     }
@@ -175,7 +156,7 @@ package struct ExternalServer: Sendable {
 
   private mutating func take(_ lines: [String]) {
     guard !lines.isEmpty else { return }
-    newErrors = lines.joined(separator: " / ")
+    newErrors += lines
     errors = (errors + lines).suffix(Self.errorLines)
   }
 
@@ -230,28 +211,7 @@ package struct ExternalServer: Sendable {
     waiting = []
   }
 
-  // MARK: Files
-
-  private mutating func noteLaterWrites(_ effects: inout Effects<External>) {
-    hasLaterWrites = true
-    effects.append(.append(ExternalRecord(generation: place.generation, hasLaterWrites: true), to: Self.files))
+  private func finish(_ token: WriteToken, succeeded: Bool) {
+    if let number = place.disk.end(token) { running?.process.finish(number, succeeded: succeeded) }
   }
-
-  private mutating func begin(_ sync: ProcessSync, _ effects: inout Effects<External>) {
-    place.generation += 1
-    place.folder.copy(sync, generation: place.generation)
-    syncs[place.generation] = sync.number
-    effects.append(.replace(Self.files, with: ExternalRecord(generation: place.generation, hasLaterWrites: false)))
-    effects.append(.sync(WriteToken(place.generation), directory: true))
-    hasLaterWrites = false
-  }
-
-  private mutating func finish(_ token: WriteToken, succeeded: Bool) {
-    guard let number = syncs.removeValue(forKey: token.rawValue) else { return }
-    running?.process.finish(number, succeeded: succeeded)
-  }
-}
-
-extension Purpose {
-  static let processSeed = Purpose(80, "process-seed")
 }

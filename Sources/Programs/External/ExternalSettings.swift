@@ -30,12 +30,10 @@ extension ExternalSettings: ProgramSettings {
   package static let section = "program"
   package static let hasClients = true
   package static let operationsKey: String? = "a workload"
-  package static let workloads = ExternalWorkload.allCases.map(\.rawValue)
+  package static let workloads = ExternalWorkload.allCases.map { WorkloadType($0.rawValue, isStore: $0 == .store) }
   package static let measures: [Scenario.Measure] = [.spreadTime]
   package static let usesRealProcesses = true
   package static let services = ExternalService.Kind.allCases.map(\.rawValue)
-
-  package static func isStore(_ workload: String) -> Bool { workload == ExternalWorkload.store.rawValue }
 
   package static func keys(_ nodes: [String]) -> Section<ExternalSettings> {
     Section("An unmodified program of any language that speaks Maelstrom's protocol.", ExternalSettings(nodes)) {
@@ -91,9 +89,9 @@ extension ExternalSettings: ProgramSettings {
   }
 
   package var impossibleFaults: [String] {
-    command.isRealTime || VirtualProcess.obstacle != nil ? ["pause", "power", "wipe", "clock", "disk"] : []
+    command.isRealTime || VirtualMachine.obstacle != nil ? ["pause", "power", "wipe", "clock", "disk"] : []
   }
-  package var realTimeReason: String? { command.isRealTime ? nil : VirtualProcess.obstacle }
+  package var realTimeReason: String? { command.isRealTime ? nil : VirtualMachine.obstacle }
 
   package func without(node: Int) -> ExternalSettings? {
     var names = nodes
@@ -148,9 +146,7 @@ extension Format<[String]> {
       var words: [String] = []
       for element in try field.list(expected) { words.append(try element.text("a text")) }
       guard let name = words.first else { throw field.mismatch(expected: expected) }
-      let file = field.value.place.file
-      let folder = file.lastIndex(of: "/").map { String(file[..<$0]) } ?? ""
-      guard let found = ProcessCommand.resolve(words, in: folder) else {
+      guard let found = ProcessCommand.resolve(words, in: field.value.place.folder) else {
         throw field.error(
           name.contains("/")
             ? "there is no program \(quoted(name)); expected an executable file"
@@ -160,23 +156,4 @@ extension Format<[String]> {
     },
     write: { Spelling.list($0.map(Spelling.quoted)) },
     schema: ["type": "array", "items": ["type": ["string", "number", "boolean"]], "minItems": 1])
-}
-
-extension Format<[String: String]> {
-  fileprivate static let texts = Format(
-    read: { field throws(ScenarioError) in
-      guard case .map(let entries) = field.value.content else {
-        throw field.mismatch(expected: "a map such as {LOG_LEVEL: debug}")
-      }
-      var texts: [String: String] = [:]
-      for entry in entries {
-        let value = Field(name: "\(field.name).\(entry.key)", keyPlace: entry.place, value: entry.value)
-        texts[entry.key] = try value.text("a text")
-      }
-      return texts
-    },
-    write: { texts in
-      Spelling.map(texts.sorted { $0.key < $1.key }.map { (Spelling.quoted($0.key), Spelling.quoted($0.value)) })
-    },
-    schema: ["type": "object", "additionalProperties": ["type": ["string", "number", "boolean"]]])
 }

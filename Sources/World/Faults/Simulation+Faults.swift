@@ -208,6 +208,7 @@ extension Simulation {
   mutating func updateBehavior(of host: NodeID, _ state: HostState) {
     let index = host.index
     disks[index] = state.disk
+    plan.system?.setDisk(of: index, isFull: state.disk.isFull)
     if state.service != processes[index].service { setServiceTime(index, state.service) }
     changeLoad(of: index, to: state.load)
     changeLeak(of: index, to: state.leak)

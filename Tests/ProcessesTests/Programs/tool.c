@@ -7,9 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/file.h>
 #include <sys/random.h>
+#include <sys/signalfd.h>
 #include <sys/time.h>
+#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -126,6 +129,23 @@ int main(void) {
       int signal = 0;
       sigwait(&set, &signal);
       printf("signal %d\n", signal);
+    } else if (!strcmp(word, "timerfd")) {
+      int timer = timerfd_create(CLOCK_MONOTONIC, 0);
+      unsigned long count;
+      timerfd_settime(timer, 0, &(struct itimerspec){{0, 100000000}, {0, 100000000}}, NULL);
+      usleep(350000);
+      if (read(timer, &count, sizeof count) > 0) printf("%lu expirations\n", count);
+    } else if (!strcmp(word, "signalfd")) {
+      sigset_t set;
+      sigemptyset(&set);
+      sigaddset(&set, SIGALRM);
+      sigprocmask(SIG_BLOCK, &set, NULL);
+      int signals = signalfd(-1, &set, 0), poll = epoll_create1(0);
+      struct epoll_event event = {.events = EPOLLIN};
+      struct signalfd_siginfo found;
+      epoll_ctl(poll, EPOLL_CTL_ADD, signals, &event);
+      alarm(1);
+      if (epoll_wait(poll, &event, 1, 5000) == 1 && read(signals, &found, sizeof found) > 0) printf("signal %d\n", found.ssi_signo);
     } else if (!strcmp(word, "close")) {
       close(0);
       printf("closed\n");

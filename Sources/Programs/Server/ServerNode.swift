@@ -1,0 +1,62 @@
+import Node
+import Primitives
+import Processes
+
+/// Sets up the disk of a node if it is empty, and then runs the server.
+final class ServerNode: HostRole {
+  /// How long after an error of its disk a server may exit.
+  private static let timeToExit = Nanoseconds.seconds(10)
+  private static let abort: Int32 = 6
+
+  private let program: ServerSettings.Program
+  private var process: VirtualProcess?
+  /// When the server has logged that it leads; nil if it does not.
+  private var leadsSince: Instant?
+  private(set) var deadline = Instant.zero
+
+  init(_ program: ServerSettings.Program) { self.program = program }
+
+  /// If two servers claim to lead, the later claim counts.
+  var status: Status {
+    Status(
+      tags: program.leader == nil ? 0 : leadsSince == nil ? 2 : 1,
+      epoch: UInt64(clamping: leadsSince?.nanoseconds ?? 0))
+  }
+
+  func advance(on host: ServerHost, _ effects: inout Effects<Server>) throws {
+    if exchange(&deadline, with: .never) != .never { try host.isSetUp ? startServer(on: host) : setUp(host) }
+    guard let process else { return }
+    for line in process.takeText() {
+      try host.log(line, isHighlighted: program.highlight?.find(in: line) != nil)
+      if program.leader?.from?.find(in: line) != nil, host.isSetUp { leadsSince = host.clock }
+      if program.leader?.until?.find(in: line) != nil { leadsSince = nil }
+    }
+    guard let end = process.end else { return }
+    self.process = nil
+    guard host.isSetUp || end != .exited(0) else { return try startServer(on: host) }
+    // A server that cannot write is right to exit or to abort, but not to crash in another way.
+    let isDeliberate = if case .killed(let signal) = end { signal == Self.abort } else { true }
+    let isExcused = isDeliberate && host.diskErrorAt.map { host.clock - $0 <= Self.timeToExit } ?? false
+    guard !end.hangs, isExcused || program.mayExit && host.isSetUp else {
+      throw host.problem(end, of: process, host.isSetUp ? "" : "could not be set up: the command ")
+    }
+    try host.log("(the process \(end))", isHighlighted: true)
+    throw ServerExit()
+  }
+
+  private func setUp(_ host: ServerHost) throws {
+    // A crash may have interrupted an earlier attempt.
+    host.disk?.folder.wipe()
+    for (name, text) in program.files.sorted(by: { $0.key < $1.key }) {
+      try host.disk?.folder.create(name, host.expand(text))
+    }
+    guard let setup = program.setup else { return try startServer(on: host) }
+    process = try host.launch(setup, program, number: 1)
+  }
+
+  private func startServer(on host: ServerHost) throws {
+    if !host.isSetUp { host.disk?.folder.makeDurable() }
+    host.isSetUp = true
+    process = try program.command.map { try host.launch($0, program, number: 0) }
+  }
+}

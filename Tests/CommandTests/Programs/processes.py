@@ -1,0 +1,64 @@
+"""Prints what a program sees of its processes, threads and local descriptors. The output is the same natively and hosted."""
+import ctypes, mmap, os, select, signal, socket, struct, sys, tempfile, threading, time
+
+# The thread that starts this program may block signals.
+signal.pthread_sigmask(signal.SIG_SETMASK, [])
+libc = ctypes.CDLL(None)
+sys.stdout.reconfigure(line_buffering=True)
+
+
+def child(body):
+    if not (pid := os.fork()):
+        body()
+        os._exit(0)
+    return pid
+
+
+def outlives(start):
+    """Whether any process that `start` has started is still there after five seconds."""
+    reader, writer = os.pipe()
+    start()
+    os.close(writer)
+    return not select.select([reader], [], [], 5)[0]
+
+
+pid = child(lambda: time.sleep(0.01))
+while not os.waitpid(pid, os.WNOHANG)[0]:
+    pass
+print("polling ends")
+
+
+def kill_group():
+    leader = child(lambda: (os.setsid(), child(lambda: time.sleep(9))))
+    os.waitpid(leader, 0)
+    os.killpg(leader, signal.SIGKILL)
+
+
+print("group without its leader", outlives(kill_group))
+
+for number in signal.SIGTERM, signal.SIGKILL:
+    ready, tell = os.pipe()
+    orphan = lambda: (libc.prctl(1, number), os.write(tell, b"x"), time.sleep(9))
+    print("signal at the end of the parent", outlives(lambda: child(lambda: (child(orphan), os.read(ready, 1)))))
+
+with tempfile.TemporaryFile() as file:
+    file.truncate(4096)
+    one, other = (ctypes.byref(ctypes.c_char.from_buffer(mmap.mmap(file.fileno(), 4096))) for _ in range(2))
+    libc.sem_init(one, 1, 0)
+    child(lambda: (time.sleep(0.1), libc.sem_post(other)))
+    print("semaphore at two addresses", libc.sem_wait(one))
+
+last = threading.Timer(0.1, lambda: (print("after the first thread has ended"), os._exit(3)))
+print("exit code", os.waitpid(child(lambda: (last.start(), libc.pthread_exit(0))), 0)[1] >> 8)
+
+a, b = socket.socketpair()
+threading.Timer(0.1, a.sendall, [bytes(1_000_000)]).start()
+print("long read from a Unix socket", len(b.recv(1_000_000, socket.MSG_WAITALL)))
+b.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, 100_000))
+print("timeout of a Unix socket", libc.read(b.fileno(), ctypes.create_string_buffer(1), 1))
+
+timer, poll = libc.timerfd_create(1, 0), select.epoll()
+poll.register(timer)
+libc.timerfd_settime(timer, 0, struct.pack("4l", 0, 0, 0, 10**8), None)
+os.close(timer)
+print("closed timer", poll.poll(0.3))

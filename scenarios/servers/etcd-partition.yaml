@@ -1,0 +1,11 @@
+faultline: 1
+name: etcd-partition
+extends: etcd-steady.yaml
+description: >-
+  The leader of etcd is cut off from the other members for five seconds. Clients still reach it.
+faults:
+  - {at: 6s, for: 5s, partition: {isolate: leader}}
+expect:
+  - safety
+  - linearizable
+  - recovers: {within: 5s}

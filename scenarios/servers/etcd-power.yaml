@@ -1,0 +1,11 @@
+faultline: 1
+name: etcd-power
+extends: etcd-steady.yaml
+description: >-
+  All members of etcd lose power, and with it all writes that they have not synced.
+faults:
+  - {at: 8s, for: 2s, power: all}
+expect:
+  - safety
+  - linearizable
+  - recovers: {within: 6s}

@@ -1,0 +1,11 @@
+faultline: 1
+name: kv-crash
+extends: kv-steady.yaml
+description: >-
+  The primary is killed. Its operating system still has all that it wrote, so its defect does not show.
+faults:
+  - {at: 4s, for: 1s, crash: leader}
+expect:
+  - safety
+  - linearizable
+  - recovers: {within: 2s}

@@ -1,0 +1,11 @@
+faultline: 1
+name: nats-crash
+extends: nats-steady.yaml
+description: >-
+  The leader of a JetStream stream is killed, and starts again twelve seconds later.
+faults:
+  - {at: 22s, for: 12s, crash: leader}
+expect:
+  - safety
+  - linearizable
+  - recovers: {within: 20s}

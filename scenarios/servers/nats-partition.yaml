@@ -1,0 +1,11 @@
+faultline: 1
+name: nats-partition
+extends: nats-steady.yaml
+description: >-
+  The leader of a JetStream stream is cut off from the other servers for twelve seconds.
+faults:
+  - {at: 22s, for: 12s, partition: {isolate: leader}}
+expect:
+  - safety
+  - linearizable
+  - recovers: {within: 20s}

@@ -1,0 +1,29 @@
+# Debian packages: bind9 bind9-dnsutils
+faultline: 1
+name: bind
+description: The TXT records of BIND, read and updated over UDP, survive a loss of power.
+duration: 14s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    command: named -g -4 -c /data/named.conf
+    files:
+      named.conf: |
+        options { directory "/data"; recursion no; dnssec-validation no; notify no; };
+        controls { };
+        zone "test" { type primary; file "test.zone"; allow-update { any; }; };
+      test.zone: |
+        @ 60 SOA n1. root. 1 60 60 60 60
+        @ 60 NS n1.
+    client:
+      get:
+        command: dig @n1 ${key}.test txt
+        ok: '"(\d+)"'
+        absent: NXDOMAIN
+      put:
+        command: printf 'server n1\nzone test\ndel ${key}.test\nadd ${key}.test 60 txt ${value}\nsend\n' | nsupdate
+workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+faults:
+  - {at: 6s, for: 2s, power: all}
+expect: [safety, linearizable, recovers: {within: 5s}]

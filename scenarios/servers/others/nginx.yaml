@@ -1,0 +1,27 @@
+# Debian packages: nginx-light curl
+faultline: 1
+name: nginx
+description: nginx with two worker processes stores files by WebDAV, is killed, and starts again.
+duration: 14s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    command: nginx -e stderr -c /data/nginx.conf
+    setup: mkdir /var/lib/nginx
+    files:
+      nginx.conf: |
+        daemon off;
+        worker_processes 2;
+        events {}
+        http { access_log off; sendfile on; server { listen 8080; root /data; dav_methods PUT; } }
+    client:
+      get:
+        command: curl -sSf http://n1:8080/${key}
+        absent: 'error: 404'
+      put:
+        command: curl -sSf -X PUT http://n1:8080/${key} -d ${value}
+workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+faults:
+  - {at: 6s, for: 2s, crash: n1}
+expect: [safety, linearizable, recovers: {within: 5s}]

@@ -1,0 +1,39 @@
+# Debian packages: zookeeper python3-kazoo
+faultline: 1
+name: zookeeper
+description: The leader of three ZooKeeper servers is killed.
+duration: 14s
+cluster:
+  nodes: 3
+  program: server
+  server:
+    setup: echo ${number} >myid
+    command: >-
+      java -Xmx128m -XX:TieredStopAtLevel=1 -cp /usr/share/java/slf4j-simple.jar:/usr/share/java/zookeeper.jar
+      org.apache.zookeeper.server.quorum.QuorumPeerMain /data/zoo.cfg
+    files:
+      zoo.cfg: |
+        dataDir=/data
+        clientPort=2181
+        tickTime=500
+        initLimit=10
+        syncLimit=4
+        admin.enableServer=false
+        server.1=n1:2888:3888
+        server.2=n2:2888:3888
+        server.3=n3:2888:3888
+    leader: {from: ' LEADING$', until: ' LOOKING$'}
+    client:
+      get:
+        command: >-
+          python3 -c "from kazoo.client import *; z = KazooClient('${server}'); z.start(); z.sync('/');
+          print(z.get('/${key}')[0].decode())"
+        absent: NoNodeError
+      put:
+        command: >-
+          python3 -c "from kazoo.client import *; z = KazooClient('${server}'); z.start(); z.ensure_path('/${key}');
+          z.set('/${key}', b'${value}')"
+workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+faults:
+  - {at: 6s, for: 2s, crash: leader}
+expect: [safety, linearizable, recovers: {within: 5s}]

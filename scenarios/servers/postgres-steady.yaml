@@ -1,0 +1,47 @@
+faultline: 1
+name: postgres-steady
+description: PostgreSQL with a synchronous replica, used with psql, without faults.
+duration: 20s
+cluster:
+  nodes:
+    - name: primary
+      server:
+        setup: |
+          set -e
+          initdb --no-sync --auth=trust --no-locale --wal-segsize=1
+          echo 'create table kv (k text primary key, v bigint)' | postgres --single postgres
+          cat settings.conf >>db/postgresql.conf
+          echo 'host all,replication all all trust' >>db/pg_hba.conf
+    - name: replica
+      server:
+        setup: until pg_basebackup -h primary -D db --write-recovery-conf --no-sync --checkpoint=fast; do sleep 1; done
+  program: server
+  server:
+    command: postgres
+    environment:
+      PATH: /usr/lib/postgresql/17/bin:/usr/lib/postgresql/16/bin:/usr/lib/postgresql/15/bin:/usr/bin:/bin
+      PGDATA: /data/db
+      PGDATABASE: postgres
+    files:
+      settings.conf: |
+        listen_addresses = '*'
+        unix_socket_directories = ''
+        shared_buffers = 16MB
+        synchronous_standby_names = '*'
+        wal_retrieve_retry_interval = 1s
+        recovery_init_sync_method = syncfs
+    leader: {from: ready to accept connections}
+    highlight: synchronous standby|automatic recovery
+    client:
+      get:
+        command: psql -h primary -Atc "select v from kv where k = '${key}'"
+      put:
+        command: psql -h primary -Atc "insert into kv values ('${key}', ${value}) on conflict (k) do update set v = ${value}"
+        fail: connection to server .* failed
+network:
+  latency: 1ms..3ms
+workload: {type: commands, clients: 2, rate: 4/s, mix: {put: 50%, get: 50%}, keys: 3, start: 5s, stop: 19s}
+expect:
+  - safety
+  - linearizable
+  - {measure: availability, at_least: 100%}
