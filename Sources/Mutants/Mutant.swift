@@ -82,6 +82,8 @@ package struct Mutant: Sendable {
   ///
   /// - Throws: what `git` says if the patch does not apply.
   package func planted(in sources: [String: String]) throws -> [String: String] {
+    // The program without a defect has no patch, and `git` rejects an empty one.
+    guard !text.isEmpty else { return sources }
     let manager = FileManager.default
     let folder = manager.temporaryDirectory.appendingPathComponent("faultline-patch-\(UUID().uuidString)")
     defer { try? manager.removeItem(at: folder) }
