@@ -71,7 +71,8 @@ static bool is_supported(const inet_socket *socket, int level, int name) {
 
 int64_t set_option(vt_machine *machine, thread *thread, inet_socket *socket) {
   const struct user_regs_struct *registers = &thread->registers;
-  struct socket_option new = {(int)registers->rsi, (int)registers->rdx, MIN((socklen_t)registers->r8, sizeof new.bytes), {.bytes = ""}};
+  struct socket_option new = {
+    (int)registers->rsi, (int)registers->rdx, MIN((socklen_t)registers->r8, sizeof new.bytes), {.bytes = ""}};
   if (!is_supported(socket, new.level, new.name)) return -ENOPROTOOPT;
   if (!read_memory(thread, registers->r10, new.bytes, new.size)) return -EFAULT;
   bool is_keepalive = new.level == IPPROTO_TCP && new.name >= TCP_KEEPIDLE && new.name <= TCP_KEEPCNT;

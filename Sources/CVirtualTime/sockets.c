@@ -54,7 +54,9 @@ static int64_t read_address(const thread *thread, uint64_t from, socklen_t size,
 }
 
 /// `size_at` is the address of a `socklen_t` that has the room, and receives the size.
-static void write_address(const thread *thread, const inet_socket *socket, const vt_socket_call *call, uint64_t to, uint64_t size_at) {
+static void write_address(
+  const thread *thread, const inet_socket *socket, const vt_socket_call *call, uint64_t to, uint64_t size_at
+) {
   socklen_t room, size = socket->family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
   if (!to || !read_memory(thread, size_at, &room, sizeof room)) return;
   inet_address address = {{.sin6_family = (sa_family_t)socket->family, .sin6_port = htons(call->port)}};
@@ -129,13 +131,17 @@ static int64_t send_bytes(vt_machine *machine, thread *thread, const inet_socket
   return result;
 }
 
-static int64_t send_message(vt_machine *machine, thread *thread, const inet_socket *socket, message *message, vt_socket_call *call) {
+static int64_t send_message(
+  vt_machine *machine, thread *thread, const inet_socket *socket, message *message, vt_socket_call *call
+) {
   int64_t error = message->address && message->size ? read_address(thread, message->address, (socklen_t)message->size, call) : 0;
   if (error) return error;
   return read_buffers(thread, &message->data, call->bytes, call->count) ? send_bytes(machine, thread, socket, call) : -EFAULT;
 }
 
-static int64_t receive_message(vt_machine *machine, thread *thread, const inet_socket *socket, message *message, vt_socket_call *call) {
+static int64_t receive_message(
+  vt_machine *machine, thread *thread, const inet_socket *socket, message *message, vt_socket_call *call
+) {
   int flags = message_flags(thread);
   // The size of a datagram can be more than there is room for.
   int64_t size = ask_network(machine, socket, flags & MSG_PEEK ? VT_PEEK : VT_RECEIVE, call);
@@ -192,7 +198,9 @@ static int64_t send_file(vt_machine *machine, thread *thread, const inet_socket 
   if (registers->rdx) read_memory(thread, registers->rdx, &offset, sizeof offset);
   int64_t result = pread(source, scratch(machine), MIN(registers->r10, MOST_BYTES), offset);
   if (result < 0) result = -EINVAL;
-  if (result > 0) result = send_bytes(machine, thread, socket, &(vt_socket_call){.bytes = scratch(machine), .count = (size_t)result});
+  if (result > 0) {
+    result = send_bytes(machine, thread, socket, &(vt_socket_call){.bytes = scratch(machine), .count = (size_t)result});
+  }
   offset += MAX(result, 0);
   if (registers->rdx) {
     write_memory(thread, registers->rdx, &offset, sizeof offset);

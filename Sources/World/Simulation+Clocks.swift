@@ -48,6 +48,8 @@ extension Simulation {
 
   @usableFromInline mutating func freeze(_ timer: TimerID, of index: Int, _ remaining: Nanoseconds) {
     cancelTimer(timer, of: index)
+    // An operating system uses such a timer to handle packets, which it does whatever the clock shows.
+    if remaining == .zero, plan.system != nil { return setTimer(timer, of: index, at: now) }
     frozenTimers.append(FrozenTimer(process: index, timer: timer, remaining: remaining))
   }
 

@@ -49,6 +49,24 @@ struct ServerTests {
   @Test("A program sees the same of its sockets natively and hosted")
   func sockets() throws { try compare("sockets.py", lines: 85) }
 
+  @Test("A setup command that never ends violates safety")
+  func endlessSetup() throws {
+    let run = try ServerRun("", "cluster.server.setup=sleep 999")
+    #expect(run.answer.status == 1 && run.text.contains("n1 never started its server"))
+  }
+
+  @Test("A server whose clock stands still answers packets")
+  func frozenClock() throws {
+    let program = """
+      s = socket(type=SOCK_DGRAM)
+      s.bind(('', 7000))
+      if name == 'n1': s.sendto(*s.recvfrom(9))
+      else: sleep(5); s.sendto(b'echo', ('n1', 7000)); print(s.recv(9))
+      """
+    let run = try ServerRun(program, nodes: 2, "faults=[{at: 2s, for: 10s, clock: {nodes: n1, freeze: true}}]")
+    #expect(run.lines == ["b'echo'"] && run.log.first?.hasPrefix("5.") == true, "\(run.text)")
+  }
+
   private func compare(_ program: String, lines: Int) throws {
     let path = "\(Tool.root)/Tests/CommandTests/Programs/\(program)"
     let native = try Tool.run(["-s", "KILL", "300", ServerRun.python, path], program: "/usr/bin/timeout")

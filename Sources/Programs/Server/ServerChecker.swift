@@ -11,6 +11,8 @@ package struct ServerChecker: ProgramChecker {
   private var output = ProcessOutput()
   /// nil unless clients report their operations themselves.
   private var reported: ReportedHistory?
+  /// The names of the nodes whose setup command is running, by process.
+  private var settingUp: [Int: String] = [:]
   package private(set) var notRepeatable: String?
   package private(set) var violations: [Violation] = []
   package var isViolated: Bool { !violations.isEmpty }
@@ -24,6 +26,9 @@ package struct ServerChecker: ProgramChecker {
     let host = program.host
     let name = host.cluster.names[process]
     var problem = host.problem
+    if process < host.cluster.nodes, !host.hasEverBeenSetUp || !settingUp.isEmpty {
+      settingUp[process] = host.hasEverBeenSetUp ? nil : name
+    }
     for (text, isHighlighted) in host.lines {
       output.append(text, of: process, at: now, isHighlighted: isHighlighted)
       if process >= host.cluster.nodes, text.hasPrefix("{"),
@@ -43,9 +48,17 @@ package struct ServerChecker: ProgramChecker {
 
   package mutating func observeCrash(process: Int, at now: Instant) {
     reported?.abandon(of: process, "crashed", at: now)
+    settingUp[process] = nil
   }
   package mutating func observeForgetting(process: Int) {}
-  package mutating func finish(at end: Instant) { reported?.abandon(of: nil, HistoryEvent.runEnded, at: end) }
+  package mutating func finish(at end: Instant) {
+    reported?.abandon(of: nil, HistoryEvent.runEnded, at: end)
+    guard violations.isEmpty, let (process, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
+    violations.append(
+      Violation(
+        invariant: "process-starts", at: end, process: process,
+        detail: "\(name) never started its server, because its setup command was still running when the run ended"))
+  }
 
   package func complete(_ recording: inout Recording) {
     recording.output = output

@@ -48,7 +48,8 @@ final class ServerHost: @unchecked Sendable {
   private(set) var hasPower = true
   var isDiskFull = false { didSet { machine?.setDisk(isFull: isDiskFull) } }
   /// Whether the disk has the files and the result of the setup command.
-  var isSetUp = false
+  var isSetUp = false { didSet { if isSetUp { hasEverBeenSetUp = true } } }
+  private(set) var hasEverBeenSetUp = false
   /// When a write or a sync has last failed in this incarnation.
   private(set) var diskErrorAt: Instant?
   /// The seed of this incarnation.
