@@ -5,7 +5,7 @@ import Foundation
 package struct Regression: Hashable, Sendable {
   /// The mutant's id.
   package let mutant: String
-  /// The invariant that is violated, or the expectation that is missed.
+  /// The invariant that is violated, or the expectation that is missed, without a restriction such as "of writes".
   package let checker: String
   package let path: String
 
@@ -45,7 +45,7 @@ package struct Regression: Hashable, Sendable {
       return "\(path): the core without the defect fails it: \(alarm.checker) with seed \(alarm.seed)"
     }
     if onCore.inconclusive > 0 { return "\(path): proves nothing on the core without the defect" }
-    if let other = failures.first(where: { $0.checker != checker }) {
+    if let other = failures.first(where: { $0.checker.components(separatedBy: " of ")[0] != checker }) {
       return "\(path): found \(other.checker) with seed \(other.seed) on \(mutant); expected \(checker)"
     }
     guard failures.count == Self.seeds else {
