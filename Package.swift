@@ -84,7 +84,7 @@ let package = Package(
     floor("Histories", ["Primitives"]),
     floor("RaftHosting", ["Primitives", "Language", "Node", "Raft"]),
     floor("Transcripts", ["Primitives", "Raft"]),
-    floor("Scenarios", ["Primitives", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"]),
+    floor("Scenarios", ["Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"]),
     // Real processes on virtual time
     .target(name: "CVirtualTime"),
     floor("Processes", ["Primitives", "Node", "Sockets", "CVirtualTime"]),
@@ -93,7 +93,7 @@ let package = Package(
     floor(
       "ScenarioLanguage",
       [
-        "Primitives", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue", "Scenarios", yams,
+        "Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue", "Scenarios", yams,
       ] + programs.map { .target(name: $0.name) }),
     floor(
       "Experiments",
@@ -112,6 +112,13 @@ let package = Package(
         + [.embedInCode("Page/page.css")],
       swiftSettings: settings),
     floor("Results", ["Primitives", "World", "Outcomes", "Reports", "Pages", grdb]),
+    // Export, dashboards and alerts.
+    floor(
+      "Observability",
+      [
+        "Primitives", "Telemetry", "Compression", "Language", "Node", "World", "Outcomes", "ScenarioLanguage",
+        "Experiments", "Reports", "Results",
+      ]),
     // What others have published, and whether it comes out here.
     floor(
       "Yardsticks",
@@ -135,7 +142,7 @@ let package = Package(
       name: "FaultlineCommand",
       dependencies: [
         "Faultline", "Primitives", "Language", "Compression", "World", "Histories", "Transcripts", "Outcomes",
-        "Processes",
+        "Processes", "Telemetry", "Observability",
         "Scenarios", "ScenarioLanguage", "Experiments", "Reports", "Pages", "Results", "Yardsticks", "Mutants",
         arguments,
       ],
@@ -146,7 +153,7 @@ let package = Package(
       name: "faultline-bench",
       dependencies: [
         "Faultline", "Primitives", "Node", "Raft", "Kernel", "World", "KeyValue", "Scenarios", "RaftKVProgram",
-        "MeshProgram",
+        "MeshProgram", "Reports",
         "ScenarioLanguage", "Experiments", arguments,
       ],
       // Compiled by the benchmark itself, when it runs.
@@ -190,6 +197,12 @@ let package = Package(
         "Scenarios", "RaftKVProgram", "MeshProgram", "ScenarioLanguage", "Experiments", "Reports",
       ]),
     tests("ProcessesTests", ["Processes"], exclude: ["Programs"]),
+    tests(
+      "TelemetryTests",
+      [
+        "Primitives", "Telemetry", "Language", "World", "Scenarios", "ScenarioLanguage", "Experiments", "Reports",
+        "Observability",
+      ]),
     tests("MutantsTests", ["Primitives", "Mutants"]),
     // Reads the sources.
     tests("HouseTests", []),

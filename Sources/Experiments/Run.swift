@@ -28,7 +28,7 @@ package struct Run: Sendable {
   ) {
     self.scenario = Self.prepared(scenario)
     self.seed = seed ?? scenario.seed
-    self.telemetry = telemetry ?? .everything(over: scenario.duration)
+    self.telemetry = telemetry ?? TelemetryPlan(scenario)
     self.budget = budget
     self.digests = digests
     self.coverage = coverage
@@ -155,13 +155,15 @@ package struct Run: Sendable {
       linearizability: linearizability)
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
-    return RunResult(
+    var result = RunResult(
       scenario: scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: checker.violations,
       findings: stop == .reached ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now),
       explanation: explanation, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: checker.notRepeatable,
       checkpoints: checkpoints)
+    result.completeTelemetry(telemetry, healing)
+    return result
   }
 
   /// The nodes that must make progress: those that are up, and in the healed core if there is one.
@@ -215,7 +217,7 @@ package struct RunResult: Hashable, Sendable {
   package let stop: StopReason
   package let end: Instant
   package let events: UInt64
-  package let recording: Recording
+  package internal(set) var recording: Recording
   /// The violations that the checker found.
   package let violations: [Violation]
   /// One for each expectation. If the run stopped early, all of them except safety are inconclusive.
@@ -266,12 +268,5 @@ package struct RunResult: Hashable, Sendable {
     if !neverServed.isEmpty { return true }
     let finished = recording.history.contains { $0.kind == .outcome(.ok) }
     return recording.history.isEmpty ? scenario.operationWindow != nil : !finished
-  }
-}
-
-extension TelemetryPlan {
-  /// All spans, and metrics every second. Runs of more than ten minutes have about 600 samples.
-  package static func everything(over duration: Nanoseconds) -> TelemetryPlan {
-    TelemetryPlan(spans: true, sampling: max(.seconds(1), .seconds((duration / 600).count / 1_000_000_000)))
   }
 }

@@ -42,7 +42,8 @@ package struct RunStore: Sendable {
 
   /// The names of the files that runs write, without `.gz`.
   private static let ownNames: Set = [
-    "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "ledger.json", TapeFile.name,
+    "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
+    TapeFile.name,
     "scenario.yaml",
     "linearizability.json", "linearizability.txt", "report.html",
   ]

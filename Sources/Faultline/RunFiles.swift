@@ -17,10 +17,10 @@ extension RunStore {
   /// - Throws: `Run.Interrupted` if `goesOn` returned false.
   package func keep(
     _ result: RunResult, _ summary: RunSummary, draws: Bool, gzips: Bool = false,
-    omitting omitted: Set<String> = [],
+    omitting omitted: Set<String> = [], adding more: [File] = [],
     while goesOn: @escaping () -> Bool = { true }
   ) throws -> String {
-    let files = File.all(result, summary)
+    let files = File.all(result, summary) + more
     let page = draws ? [try DrawnRun.file(result, files, while: goesOn)] : []
     let stored = files.filter { !omitted.contains($0.name) }
     return try write(
@@ -29,10 +29,18 @@ extension RunStore {
   }
 }
 
+extension RunResult {
+  package var telemetry: TelemetrySource {
+    TelemetrySource(
+      recording, scenario.telemetry, nodes: scenario.cluster.nodes.count, scenario: scenario.name,
+      run: "\(seed)-\(digest.hexadecimal.prefix(8))", version: Version.current)
+  }
+}
+
 extension RunStore.File {
   /// All files of a run, except its page.
   fileprivate static func all(_ result: RunResult, _ summary: RunSummary) -> [RunStore.File] {
-    let (scenario, recording) = (result.scenario, result.recording)
+    let (scenario, recording, telemetry) = (result.scenario, result.recording, result.telemetry)
     let explanation = result.explanation.map {
       [
         RunStore.File("linearizability.json", LinearizabilityJSON.file($0)),
@@ -43,10 +51,9 @@ extension RunStore.File {
     return [
       RunStore.File("summary.json", summary.summaryJSON()),
       RunStore.File("history.jsonl", HistoryLines.lines(recording)),
-      RunStore.File(
-        "trace.otlp.jsonl",
-        OTLPTrace.lines(recording, scenario: scenario.name, seed: result.seed, version: Version.current)),
-      RunStore.File("metrics.om", OpenMetricsText.file(recording)),
+      RunStore.File(OTLPTrace.name, OTLPTrace.lines(telemetry)),
+      RunStore.File(OTLPMetrics.name, OTLPMetrics.lines(telemetry)),
+      RunStore.File(OpenMetricsText.name, OpenMetricsText.file(telemetry)),
       RunStore.File(
         "ledger.json",
         JSONText.document(

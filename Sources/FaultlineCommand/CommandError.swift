@@ -1,6 +1,7 @@
 import ArgumentParser
 import Experiments
 import Language
+import Observability
 import Results
 
 /// An error that ends the command with a message and an exit code.
@@ -29,8 +30,9 @@ extension ExitCode {
     switch error {
     case is Run.Interrupted: return .interrupted
     case let error as CommandError: code = error.code
-    case is ScenarioError, ResultError.bad: code = .badInput
-    case is RunStore.WriteError, ResultError.inputOutput: code = .inputOutput
+    case is ScenarioError, ResultError.bad, ObservabilityError.badInput: code = .badInput
+    case is RunStore.WriteError, ResultError.inputOutput, ObservabilityError.inputOutput: code = .inputOutput
+    case ObservabilityError.missingTool: code = .missingTool
     case is WorkerPool.WorkerError: code = .internalError
     default: return nil
     }

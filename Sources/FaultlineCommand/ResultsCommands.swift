@@ -83,50 +83,6 @@ struct ResultsCommand: ParsableCommand {
   }
 }
 
-/// `faultline export`: writes results as CSV files, for other tools.
-struct ExportCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "export", abstract: "Write a sweep's results as CSV files.",
-    discussion: """
-      runs.csv has a line for each seed with all of its measures. faults.csv, effects.csv, expectations.csv and \
-      marks.csv are lists. For the same seeds, these files are identical byte for byte. costs.csv contains what \
-      depends on the machine.
-      """)
-
-  @Argument(help: "The folder of a sweep.", completion: .directory)
-  var folder: String
-
-  @Option(help: ArgumentHelp("Write the files to this folder.", valueName: "dir"))
-  var csv: String
-
-  func run() throws {
-    let results = try ResultSet.open(folder)
-    var handles: [String: FileHandle] = [:]
-    func partial(_ name: String) -> String { "\(csv)/.\(name).partial" }
-    // The files get their names only after all of them are complete.
-    defer { for name in handles.keys { try? FileManager.default.removeItem(atPath: partial(name)) } }
-    do {
-      try FileManager.default.createDirectory(atPath: csv, withIntermediateDirectories: true)
-    } catch {
-      throw CommandError(.inputOutput, "\(csv): cannot make the folder")
-    }
-    try results.export { name, bytes throws(ResultError) in
-      do {
-        if handles[name] == nil {
-          try Data().write(to: URL(fileURLWithPath: partial(name)))
-          handles[name] = try FileHandle(forWritingTo: URL(fileURLWithPath: partial(name)))
-        }
-        try handles[name]?.write(contentsOf: Data(bytes))
-      } catch {
-        throw ResultError.inputOutput(path: "\(csv)/\(name)", "cannot write the file")
-      }
-    }
-    for name in handles.keys.sorted() where rename(partial(name), "\(csv)/\(name)") != 0 {
-      throw CommandError(.inputOutput, "\(csv)/\(name): cannot write the file")
-    }
-  }
-}
-
 /// `faultline merge`: merges the parts of a sweep.
 struct MergeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -26,7 +26,12 @@ struct RootCommand: AsyncParsableCommand {
         name: "Investigation",
         subcommands: [
           ReplayCommand.self, InspectCommand.self, BranchCommand.self, PairCommand.self, ResultsCommand.self,
-          CompareCommand.self, MergeCommand.self, ExportCommand.self, CoverageCommand.self,
+          CompareCommand.self, MergeCommand.self, CoverageCommand.self,
+        ]),
+      CommandGroup(
+        name: "Observability",
+        subcommands: [
+          TracesCommand.self, ExportCommand.self, DashboardsCommand.self, AlertsCommand.self, HeadersCommand.self,
         ]),
       CommandGroup(
         name: "Maintenance",

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Experiments
 import Foundation
+import Observability
 import Primitives
 import Reports
 import ScenarioLanguage
@@ -14,7 +15,8 @@ struct RunCommand: AsyncParsableCommand {
     discussion: """
       If a folder is given, every *.yaml and *.yml file directly in it is run. All scenarios are read before the \
       first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the folder \
-      given with --out.
+      given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS replace what the \
+      scenarios say about sampling and propagation.
       """)
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
@@ -71,7 +73,8 @@ struct RunCommand: AsyncParsableCommand {
     guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds exclude each other") }
   }
 
-  func run() async throws {
+  mutating func run() async throws {
+    settings.texts = try OTelEnvironment().settings() + settings.texts
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     let runs = PlannedRun.all(files, seed: seed, seeds: seeds)
     guard !logging.log || runs.count == 1 else {

@@ -62,9 +62,8 @@ struct Runner {
     _ planned: PlannedRun, _ other: Twin.Trail?, _ display: ProgressDisplay
   ) throws -> RunSummary {
     let scenario = planned.file.scenario
-    let sampling = TelemetryPlan.everything(over: scenario.duration).sampling
     let plan = TelemetryPlan(
-      spans: !command.noTrace && store != nil, sampling: command.noMetrics || store == nil ? nil : sampling)
+      scenario, spans: !command.noTrace && store != nil, metrics: !command.noMetrics && store != nil)
     let start = ContinuousClock.now
     let result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
       progress: display.follow(scenario), log: log)

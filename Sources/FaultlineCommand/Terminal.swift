@@ -48,9 +48,11 @@ enum Interruption {
 
   static var isRequested: Bool { requested.load(ordering: .relaxed) }
 
-  /// From now on, SIGINT and SIGTERM request a clean end. A second signal ends the process at once.
+  /// From now on, SIGINT, SIGTERM and SIGHUP request a clean end. A second signal ends the process at once.
   static func listen() {
-    for number in [SIGINT, SIGTERM] {
+    // Under nohup, SIGHUP stays ignored.
+    let ignoresHangup = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+    for number in [SIGINT, SIGTERM] + (ignoresHangup ? [] : [SIGHUP]) {
       signal(number) { number in
         Interruption.requested.store(true, ordering: .relaxed)
         signal(number, SIG_DFL)

@@ -84,13 +84,14 @@ package struct Field {
   package func keyError(_ message: String) -> ScenarioError { ScenarioError(at: keyPlace, "\(name): \(message)") }
   package func mismatch(expected: String) -> ScenarioError { error("found \(value.found); expected \(expected)") }
 
-  /// Returns the value of a key in this map; nil if this is no map or has no such key.
-  package func inner(_ key: String) -> Field? {
-    guard case .map(let entries) = value.content, let entry = entries.first(where: { $0.key == key }) else {
-      return nil
-    }
-    return Field(name: "\(name).\(key)", keyPlace: entry.place, value: entry.value)
+  /// The keys and values of this map, in order; nil if this is no map.
+  package var entries: [(key: String, field: Field)]? {
+    guard case .map(let entries) = value.content else { return nil }
+    return entries.map { ($0.key, Field(name: "\(name).\($0.key)", keyPlace: $0.place, value: $0.value)) }
   }
+
+  /// Returns the value of a key in this map; nil if this is no map or has no such key.
+  package func inner(_ key: String) -> Field? { entries?.first { $0.key == key }?.field }
 
   package func element(_ tree: Tree) -> Field { Field(name: name, keyPlace: tree.place, value: tree) }
 

@@ -158,14 +158,9 @@ extension Format<[String: String]> {
   /// A map with any keys, and texts as values.
   package static let texts = Format(
     read: { field throws(ScenarioError) in
-      guard case .map(let entries) = field.value.content else {
-        throw field.mismatch(expected: "a map such as {LOG_LEVEL: debug}")
-      }
+      guard let entries = field.entries else { throw field.mismatch(expected: "a map such as {LOG_LEVEL: debug}") }
       var texts: [String: String] = [:]
-      for entry in entries {
-        let value = Field(name: "\(field.name).\(entry.key)", keyPlace: entry.place, value: entry.value)
-        texts[entry.key] = try value.text("a text")
-      }
+      for (key, value) in entries { texts[key] = try value.text("a text") }
       return texts
     },
     write: { texts in

@@ -52,6 +52,10 @@ public struct Effects<P: Program>: Sendable {
   @inlinable
   public mutating func append(_ effect: consuming Effect<P>) { items.append(effect) }
 
+  /// Reports a span or a metric. Programs call it only if `StepContext.telemetry` is true.
+  @inlinable
+  package mutating func report(_ effect: TelemetryEffect) { telemetry.append(effect) }
+
   @inlinable
   public mutating func send(
     _ message: consuming P.Message, to endpoint: Endpoint, after: WriteToken? = nil, under: SpanKey? = nil

@@ -35,6 +35,9 @@ public protocol Program: Sendable {
 
   /// The state that is shown to users who inspect a process, in display order.
   var details: [(name: StaticText, value: Detail)] { get }
+
+  /// Reports the process's gauges for a sample of the metrics. `now` is on its monotonic clock.
+  func measure(_ gauges: inout Gauges, at now: Instant)
 }
 
 extension Program {
@@ -44,6 +47,7 @@ extension Program {
   @inlinable
   public var status: Status { Status(tags: 0, epoch: 0) }
   public var details: [(name: StaticText, value: Detail)] { [] }
+  public func measure(_ gauges: inout Gauges, at now: Instant) {}
 }
 
 /// A message between processes: a typed value with a known encoded size and a wire format.

@@ -29,6 +29,11 @@ public struct StepContext: Sendable {
   @usableFromInline package var readsWall = false
   /// Whether spans and metrics are recorded. Nothing but telemetry may depend on this.
   public let telemetry: Bool
+  /// Whether metrics are recorded.
+  @usableFromInline package var measures: Bool
+  /// Whether the input has a span or the process has open ones. If not, only a span that begins a trace can be recorded, so
+  /// that a program can save the work for all others.
+  @usableFromInline package var isTraced: Bool
   @usableFromInline let choices: Choices
   @usableFromInline let process: Entities
   @usableFromInline package var draws: DrawCounters
@@ -41,7 +46,7 @@ public struct StepContext: Sendable {
   ) {
     self.monotonic = monotonic
     shownWall = wall
-    self.telemetry = telemetry
+    (self.telemetry, measures, isTraced) = (telemetry, telemetry, telemetry)
     self.choices = choices
     self.process = process
     self.draws = draws

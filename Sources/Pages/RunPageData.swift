@@ -198,6 +198,9 @@ struct RunPageData {
       }
       return ["name": fault.name, "words": fault.inWords, "strikes": strikes] as [String: Any]
     }
+    header["alerts"] = record.alerts?.map {
+      ["name": $0.name, "instance": $0.instance ?? "", "from": $0.from, "until": $0.until] as [String: Any]
+    }
     header["violations"] = summary.violations.map {
       ["name": $0.invariant, "at": $0.atNS, "node": $0.node ?? "", "detail": $0.detail] as [String: Any]
     }

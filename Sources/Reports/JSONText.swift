@@ -26,7 +26,10 @@ package struct JSONText: Sendable {
   private var first = true
   private var afterKey = false
 
-  package init(_ layout: Layout = .line) { self.layout = layout }
+  package init(_ layout: Layout = .line, reserving bytes: Int = 0) {
+    self.layout = layout
+    text.reserve(bytes)
+  }
 
   package var bytes: [UInt8] { text.bytes }
 
@@ -93,10 +96,14 @@ package struct JSONText: Sendable {
 
   // MARK: Members
 
+  /// - Precondition: the name has no character that must be escaped.
   package mutating func key(_ name: StaticString) {
-    separate()
-    name.withUTF8Buffer { quote($0) }
-    colon()
+    guard layout == .line else { return key(text: name.description) }
+    precondition(!afterKey, "a key without a value")
+    text.append(first ? "\"" : ",\"")
+    text.append(name)
+    text.append("\":")
+    (first, afterKey) = (false, true)
   }
 
   package mutating func key(text name: String) {
@@ -120,6 +127,20 @@ package struct JSONText: Sendable {
     self.value(value)
   }
 
+  /// Writes the exact decimal fraction.
+  mutating func member(_ name: StaticString, billionths value: Int64) {
+    key(name)
+    begin()
+    text.append(seconds: value, places: 1)
+  }
+
+  /// Copies a value that was written before.
+  mutating func member(_ name: StaticString, _ value: JSONText) {
+    key(name)
+    begin()
+    value.bytes.withUnsafeBufferPointer { text.append($0) }
+  }
+
   // MARK: Values
 
   package mutating func value(_ value: String) {
@@ -129,7 +150,7 @@ package struct JSONText: Sendable {
 
   package mutating func value(_ value: StaticText) {
     begin()
-    quote(value.bytes)
+    text.append(quoted: value.bytes)
   }
 
   package mutating func value(_ value: some FixedWidthInteger) {
@@ -161,12 +182,19 @@ package struct JSONText: Sendable {
     text.append(UInt8(ascii: "\""))
   }
 
-  /// Writes all words as one string, with 16 hexadecimal digits each.
-  package mutating func value(hexadecimal words: UInt64...) {
+  /// Writes one or two words as one string, with 16 hexadecimal digits each.
+  package mutating func value(hexadecimal word: UInt64, _ second: UInt64? = nil) {
     begin()
     text.append(UInt8(ascii: "\""))
-    for word in words { text.append(hexadecimal: word) }
+    text.append(hexadecimal: word)
+    if let second { text.append(hexadecimal: second) }
     text.append(UInt8(ascii: "\""))
+  }
+
+  /// Lets the caller write values or members itself, which is faster for long constant parts.
+  mutating func elements(verbatim write: (inout TextBytes) -> Void) {
+    begin()
+    write(&text)
   }
 
   // MARK: Punctuation
@@ -196,12 +224,14 @@ package struct JSONText: Sendable {
 
   private mutating func quote(_ string: String) {
     var string = string
-    string.withUTF8 { quote($0) }
+    string.withUTF8 { text.append(quoted: $0) }
   }
+}
 
-  /// Copies each stretch without characters to escape in one piece.
-  private mutating func quote(_ utf8: UnsafeBufferPointer<UInt8>) {
-    text.append(UInt8(ascii: "\""))
+extension TextBytes {
+  /// Appends a JSON string. It copies each stretch without characters to escape in one piece.
+  mutating func append(quoted utf8: UnsafeBufferPointer<UInt8>) {
+    append(UInt8(ascii: "\""))
     var start = 0
     for index in 0..<utf8.count {
       let byte = utf8[index]
@@ -210,27 +240,27 @@ package struct JSONText: Sendable {
       }
       // In UTF-8, U+0080 to U+009F are the byte 0xC2 followed by 0x80 to 0x9F.
       if byte > 0x7F, !(byte < 0xA0 && utf8[index - 1] == 0xC2) { continue }
-      text.append(UnsafeBufferPointer(rebasing: utf8[start..<(byte > 0x7F ? index - 1 : index)]))
+      append(UnsafeBufferPointer(rebasing: utf8[start..<(byte > 0x7F ? index - 1 : index)]))
       escape(byte)
       start = index + 1
     }
-    text.append(UnsafeBufferPointer(rebasing: utf8[start...]))
-    text.append(UInt8(ascii: "\""))
+    append(UnsafeBufferPointer(rebasing: utf8[start...]))
+    append(UInt8(ascii: "\""))
   }
 
   private mutating func escape(_ byte: UInt8) {
     switch byte {
-    case UInt8(ascii: "\""): text.append("\\\"")
-    case UInt8(ascii: "\\"): text.append("\\\\")
-    case 0x08: text.append("\\b")
-    case 0x09: text.append("\\t")
-    case 0x0A: text.append("\\n")
-    case 0x0C: text.append("\\f")
-    case 0x0D: text.append("\\r")
+    case UInt8(ascii: "\""): append("\\\"")
+    case UInt8(ascii: "\\"): append("\\\\")
+    case 0x08: append("\\b")
+    case 0x09: append("\\t")
+    case 0x0A: append("\\n")
+    case 0x0C: append("\\f")
+    case 0x0D: append("\\r")
     default:
-      text.append("\\u00")
+      append("\\u00")
       for digit in [byte >> 4, byte & 15] {
-        text.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
+        append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
       }
     }
   }

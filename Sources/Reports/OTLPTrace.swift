@@ -1,117 +1,170 @@
+import Node
 import Primitives
 import Telemetry
 import World
 
-/// Spans as OTLP/JSON lines, the format that OpenTelemetry's file exporter writes and its collector reads.
-///
-/// Each line is one `TracesData` (the same JSON as `ExportTraceServiceRequest`) with one resource, which is a process,
-/// and at most `spansPerLine` of its spans in the order in which they were recorded.
-///
-/// Source: OTLP 1.x, "JSON Protobuf Encoding": ids in lowercase hexadecimal instead of base64, enum values
-/// as integers, keys in lowerCamelCase, absent fields left out; Protobuf's JSON mapping writes 64-bit
-/// integers as text. Deviation: `faultline.seed` is a text attribute, because a seed has 64 unsigned bits
-/// and an OTLP integer is signed.
-package enum OTLPTrace {
-  package static let spansPerLine = 512
+/// Spans as OTLP/JSON lines, the format that OpenTelemetry's file exporter writes and its collector reads. Each line has
+/// spans of one process, in the order in which they began.
+package final class OTLPTrace {
+  package static let name = "trace.otlp.jsonl"
 
-  package static func lines(_ recording: Recording, scenario: String, seed: UInt64, version: String) -> [UInt8] {
-    var indices = recording.processes.map { _ in [Int]() }
-    for (index, span) in recording.spans.enumerated() { indices[span.process].append(index) }
-    var json = JSONText()
-    for (process, own) in zip(recording.processes, indices) {
-      for start in stride(from: 0, to: own.count, by: spansPerLine) {
-        json.object { json in
-          json.array("resourceSpans") { json in
-            json.object { json in
-              resource(&json, process: process, scenario: scenario, seed: seed)
-              json.array("scopeSpans") { json in
-                json.object { json in
-                  json.object("scope") { json in
-                    json.member("name", "faultline")
-                    json.member("version", version)
-                  }
-                  json.array("spans") { json in
-                    for index in own[start...].prefix(spansPerLine) { span(&json, recording.spans[index]) }
-                  }
-                }
-              }
-            }
+  private let processes: [String]
+  private let settings: TelemetrySettings
+  /// By the ID of the span.
+  private var notes = HashTable<[Traces.Note]>()
+  /// The invocation and the outcome of each operation, by its number.
+  private let operations: [UInt64: [HistoryEvent]]
+
+  private init(_ source: TelemetrySource) {
+    (processes, settings) = (source.recording.processes, source.settings)
+    operations = Dictionary(grouping: source.recording.history, by: \.operation)
+    for entry in source.recording.traces.notes {
+      if let place = notes.place(of: entry.span) {
+        notes[place].append(entry.note)
+      } else {
+        notes.insert([entry.note], entry.span)
+      }
+    }
+  }
+
+  package static func lines(_ source: TelemetrySource) -> [UInt8] {
+    let spans = source.recording.traces.spans
+    guard !spans.isEmpty else { return [] }
+    let writer = OTLPTrace(source)
+    var indices = source.recording.processes.map { _ in [Int]() }
+    for (index, span) in spans.enumerated() { indices[span.context.process].append(index) }
+    var json = JSONText(reserving: spans.count * 512)
+    for (process, own) in indices.enumerated() {
+      for start in stride(from: 0, to: own.count, by: TelemetrySource.itemsPerLine) {
+        source.line(of: "Spans", process: process, into: &json) { json in
+          for index in own[start...].prefix(TelemetrySource.itemsPerLine) {
+            json.object { writer.write(spans[index], &$0) }
           }
         }
-        json.newline()
       }
     }
     return json.bytes
   }
 
-  private static func resource(_ json: inout JSONText, process: String, scenario: String, seed: UInt64) {
-    json.object("resource") { json in
-      json.array("attributes") { json in
-        text(&json, "service.name", "faultline")
-        text(&json, "service.instance.id", process)
-        text(&json, "faultline.scenario", scenario)
-        text(&json, "faultline.seed", String(seed))
-      }
+  private func write(_ span: Span, _ json: inout JSONText) {
+    let type = span.key.type.definition
+    let events = span.key.type == .operation ? operations[span.key.number] ?? [] : []
+    var notes = notes.place(of: span.context.span).map { self.notes[$0] } ?? []
+    if case .exception(let reason) = span.status {
+      notes.append(.exception(type: "process ended", message: "\(reason)"))
     }
-  }
-
-  private static func text(_ json: inout JSONText, _ name: StaticString, _ value: String) {
-    json.object { json in
-      json.member("key", StaticText(stringLiteral: name))
-      json.object("value") { json in json.member("stringValue", value) }
-    }
-  }
-
-  private static func span(_ json: inout JSONText, _ span: Span) {
-    json.object { json in
-      json.key("traceId")
-      json.value(hexadecimal: span.context.traceHigh, span.context.traceLow)
-      json.key("spanId")
-      json.value(hexadecimal: span.context.span)
-      if let parent = span.parent {
-        json.key("parentSpanId")
-        json.value(hexadecimal: parent)
-      }
-      json.member("name", span.name)
-      json.member("kind", span.kind.rawValue)
-      json.key("startTimeUnixNano")
-      json.value(quoted: span.start.unixNanoseconds)
-      json.key("endTimeUnixNano")
-      json.value(quoted: span.end.unixNanoseconds)
-      if !span.attributes.isEmpty { attributes(&json, span.attributes) }
-      if span.status != .unset { status(&json, span.status) }
-    }
-  }
-
-  /// Attribute names must be unique within a span (OTLP, `Span.attributes`). Of several attributes with the same name
-  /// only the last is written.
-  private static func attributes(_ json: inout JSONText, _ attributes: [Attribute]) {
+    json.elements { writeHead(of: span, events.first?.name ?? type.name, type.kind, &$0) }
+    if span.context.extras.contains(.traceState) { json.member("traceState", settings.traceState.header) }
     json.array("attributes") { json in
-      for index in attributes.indices {
-        let attribute = attributes[index]
-        if attributes[(index + 1)...].contains(where: { $0.name == attribute.name }) { continue }
-        json.object { json in
-          json.member("key", attribute.name)
-          json.object("value") { json in
-            switch attribute.value {
-            case .text(let text): json.member("stringValue", text)
-            case .flag(let flag):
-              json.key("boolValue")
-              json.value(flag)
-            case .integer(let integer):
-              json.key("intValue")
-              json.value(quoted: integer)
-            }
-          }
-        }
+      writeAttributes(of: span, type, &json)
+      for event in events { writeAttributes(of: event, &json) }
+      writeAttributes(notes, &json)
+    }
+    if !notes.isEmpty { writeEventsAndLinks(notes, at: span.end, &json) }
+    if case .ok = span.status { json.elements { $0.append(#""status":{"code":1}"#) } }
+    guard let reason = span.status.failure else { return }
+    json.object("status") { json in
+      json.member("message", reason)
+      json.member("code", 2)
+    }
+  }
+
+  private func writeHead(of span: Span, _ name: StaticText, _ kind: SpanType.Kind, _ text: inout TextBytes) {
+    text.append(#""traceId":""#)
+    text.append(hexadecimal: span.context.trace.high)
+    text.append(hexadecimal: span.context.trace.low)
+    text.append(#"","spanId":""#)
+    text.append(hexadecimal: span.context.span)
+    if span.parent != 0 {
+      text.append(#"","parentSpanId":""#)
+      text.append(hexadecimal: span.parent)
+    }
+    text.append(#"","name":"#)
+    text.append(quoted: name.bytes)
+    text.append(#","kind":"#)
+    text.append(UInt8(ascii: "0") + kind.rawValue)
+    text.append(#","startTimeUnixNano":""#)
+    text.append(decimal: span.start.unixNanoseconds)
+    text.append(#"","endTimeUnixNano":""#)
+    text.append(decimal: span.end.unixNanoseconds)
+    text.append(UInt8(ascii: "\""))
+  }
+
+  private func writeEventsAndLinks(_ notes: [Traces.Note], at end: Instant, _ json: inout JSONText) {
+    let exceptions = notes.compactMap {
+      if case .exception(let type, let message) = $0 { (type, message) } else { nil }
+    }
+    let links = notes.compactMap { if case .link(let context) = $0 { context } else { nil } }
+    if !links.isEmpty { json.array("links", of: links) { $0.ids(of: $1) } }
+    guard !exceptions.isEmpty else { return }
+    json.array("events", of: exceptions) { json, exception in
+      json.member("timeUnixNano", quoted: end.unixNanoseconds)
+      json.member("name", "exception")
+      json.array("attributes") { json in
+        json.attribute("exception.type", exception.0)
+        json.attribute("exception.message", exception.1)
       }
     }
   }
 
-  private static func status(_ json: inout JSONText, _ status: SpanStatus) {
-    json.object("status") { json in
-      if case .error(let message) = status { json.member("message", message) }
-      json.member("code", status.code)
+  // MARK: Attributes
+
+  private func writeAttributes(of span: Span, _ type: SpanType.Definition, _ json: inout JSONText) {
+    if let method = type.method { write("rpc.method", .text(method), &json) }
+    if let name = type.number { write(name, .integer(Int64(clamping: span.key.number)), &json) }
+    if let name = type.detail {
+      write(name, type.detailIsHost ? .host(NodeID(span.key.detail)) : .integer(Int64(span.key.detail)), &json)
+    }
+    if let reason = span.status.failure { write("error.type", .text(reason), &json) }
+    if case .unfinished = span.status { write("faultline.unfinished", .flag(true), &json) }
+    guard span.context.extras.contains(.baggage) else { return }
+    for member in settings.baggage.members { json.attribute("baggage." + member.key, member.value) }
+  }
+
+  private func writeAttributes(of event: HistoryEvent, _ json: inout JSONText) {
+    func text(_ value: HistoryValue) -> String {
+      switch value {
+      case .text(let text): String(text.prefix(200))
+      case .integer(let integer): "\(integer)"
+      case .list(let elements):
+        "[\(elements.prefix(20).map(text).joined(separator: ", "))\(elements.count > 20 ? ", …" : "")]"
+      case .none: "null"
+      }
+    }
+    if event.kind == .invoke { write("db.operation.name", .text(event.name), &json) }
+    for field in event.fields {
+      json.attribute((event.kind == .invoke ? "argument." : "result.") + field.name.description, text(field.value))
+    }
+  }
+
+  /// Names must be unique within a span (OTLP, `Span.attributes`), so only the last value of each is written.
+  private func writeAttributes(_ notes: [Traces.Note], _ json: inout JSONText) {
+    for case (let place, .attribute(let name, let value)) in notes.enumerated() {
+      let isReplaced = notes[(place + 1)...].contains { if case .attribute(name, _) = $0 { true } else { false } }
+      if !isReplaced { write(name, value, &json) }
+    }
+  }
+
+  /// - Parameter name: a literal of Faultline's own, with nothing to escape.
+  private func write(_ name: StaticText, _ value: AttributeValue, _ json: inout JSONText) {
+    json.elements { text in
+      text.append(#"{"key":""#)
+      text.append(name.bytes)
+      switch value {
+      case .text(let value):
+        text.append(#"","value":{"stringValue":"#)
+        text.append(quoted: value.bytes)
+      case .host(let host):
+        var name = host.index < processes.count ? processes[host.index] : host.name
+        text.append(#"","value":{"stringValue":"#)
+        name.withUTF8 { text.append(quoted: $0) }
+      case .integer(let integer):
+        text.append(#"","value":{"intValue":""#)
+        text.append(decimal: integer)
+        text.append("\"")
+      case .flag(let flag): text.append(flag ? #"","value":{"boolValue":true"# : #"","value":{"boolValue":false"#)
+      }
+      text.append("}}")
     }
   }
 }

@@ -2,150 +2,97 @@ import Primitives
 import Telemetry
 import World
 
-extension Metric {
-  /// The name of the label that distinguishes this metric's series; nil if it has none.
-  package var labelName: String? {
-    switch self {
-    case .clientOperations: "outcome"
-    case .clientAttempts: "result"
-    case .messagesDropped, .connectionsClosed: "reason"
-    default: nil
+/// Metrics as OpenMetrics 1.0 text with virtual timestamps, for `promtool tsdb create-blocks-from openmetrics`. The
+/// samples of a series stand together and ascend in time (section "Overall structure").
+package enum OpenMetricsText {
+  package static let name = "metrics.om"
+
+  /// A series as Prometheus stores it. A histogram has one for each bucket, one for its sum and one for its count.
+  package struct Row {
+    package let name: String
+    /// Without the braces.
+    package let labels: String
+    package let values: [Int64]
+    let isInBillionths: Bool
+
+    package func write(sample: Int, into text: inout TextBytes) {
+      if isInBillionths {
+        text.append(seconds: values[sample], places: 1)
+      } else {
+        text.append(decimal: values[sample])
+      }
     }
   }
-}
 
-/// Samples as OpenMetrics 1.0 text with virtual timestamps, for `promtool tsdb create-blocks-from
-/// openmetrics`.
-///
-/// - A family's samples stand together after TYPE, UNIT and HELP (section "Overall structure"). Families are in the
-///   order of `Metric`; series are sorted by process (the whole cluster first), then by label; the samples of a series
-///   ascend in time. If a series has two samples for the same instant, the one recorded later is kept, because
-///   timestamps must not repeat ("Exposition across time").
-/// - Timestamps are seconds with all their decimals. Prometheus keeps milliseconds.
-/// - Bucket bounds are seconds in canonical form ("Canonical numbers": `1.0`, not `1`). Buckets are cumulative; the
-///   last one is `+Inf` and equals `_count`.
-package enum OpenMetricsText {
-  package static func file(_ recording: Recording) -> [UInt8] {
-    let samples = recording.samples
+  /// The bounds in canonical form (section "Canonical numbers": `1.0`, not `1`).
+  package static let bounds = Histogram.bounds.map { "\(Double($0) / 1e9)" } + ["+Inf"]
+
+  package static func rows(of series: SampledMetrics.Series, _ source: TelemetrySource) -> [Row] {
+    let (names, labels) = (series.metric.seriesNames, source.labelText(of: series))
+    guard series.metric.kind == .histogram else {
+      return [
+        Row(name: names[0], labels: labels, values: series.values, isInBillionths: series.metric.isInBillionths)
+      ]
+    }
+    var below = series.histograms.map { _ in Int64(0) }
+    let buckets = bounds.enumerated().map { bucket, bound in
+      for sample in below.indices { below[sample] += series.histograms[sample].counts[bucket] }
+      return Row(name: names[0], labels: labels + ",le=\"\(bound)\"", values: below, isInBillionths: false)
+    }
+    return buckets + [
+      Row(name: names[1], labels: labels, values: series.histograms.map(\.sum), isInBillionths: true),
+      Row(name: names[2], labels: labels, values: below, isInBillionths: false),
+    ]
+  }
+
+  package static func file(_ source: TelemetrySource) -> [UInt8] {
+    let metrics = source.recording.metrics
     var text = TextBytes()
-    text.reserve(samples.count * 80 + 64)
-    var previous: Key?
-    let order = sorted(samples)
-    for position in order.indices {
-      let key = order[position]
-      if position + 1 < order.count, order[position + 1].sameMoment(as: key) { continue }
-      let sample = samples[key.index]
-      if previous?.metric != key.metric { header(&text, sample.metric) }
-      previous = key
-      write(&text, sample, processes: recording.processes)
+    text.reserve(metrics.series.reduce(8) { $0 + ($1.values.count + $1.histograms.count * 19) * 180 })
+    var previous: Metric?
+    for series in metrics.sorted {
+      if exchange(&previous, with: series.metric) != series.metric { text.append(text: header(series.metric)) }
+      let rows = rows(of: series, source)
+      let prefixes = rows.map { "\($0.name){\($0.labels)} " }
+      for (sample, time) in metrics.times.enumerated() {
+        let exemplar = series.histograms.isEmpty ? nil : series.histograms[sample].exemplar
+        let bucket = exemplar.map { Histogram.bucket(of: $0.value) }
+        for row in rows.indices {
+          text.append(text: prefixes[row])
+          rows[row].write(sample: sample, into: &text)
+          text.append(" ")
+          text.append(seconds: time.unixNanoseconds)
+          if let exemplar, row == bucket { write(exemplar, &text) }
+          text.append("\n")
+        }
+      }
     }
     text.append("# EOF\n")
     return text.bytes
   }
 
-  /// The sort key of a sample. Labels are ranked once, so that sorting compares only integers.
-  private struct Key {
-    let metric: UInt8
-    let process: Int
-    let label: Int
-    let at: Instant
-    let index: Int
-
-    func sameMoment(as other: Key) -> Bool {
-      (metric, process, label, at) == (other.metric, other.process, other.label, other.at)
-    }
+  private static func header(_ metric: Metric) -> String {
+    "# TYPE \(metric.name) \(metric.kind.rawValue)\n"
+      + (metric.unit.map { "# UNIT \(metric.name) \($0.rawValue)\n" } ?? "")
+      + "# HELP \(metric.name) \(escaped(metric.help))\n"
   }
 
-  private static func sorted(_ samples: [MetricSample]) -> [Key] {
-    let labels = Set(samples.lazy.compactMap(\.label)).sorted { $0.description < $1.description }
-    let ranks = Dictionary(uniqueKeysWithValues: zip(labels, 0...))
-    return samples.enumerated().map { index, sample in
-      Key(
-        metric: sample.metric.rawValue, process: sample.process ?? -1, label: sample.label.map { ranks[$0]! } ?? -1,
-        at: sample.at, index: index)
-    }.sorted {
-      ($0.metric, $0.process, $0.label, $0.at, $0.index) < ($1.metric, $1.process, $1.label, $1.at, $1.index)
-    }
+  private static func write(_ exemplar: Histogram.Exemplar, _ text: inout TextBytes) {
+    text.append(text: " # {trace_id=\"\(exemplar.span.trace.text)\",span_id=\"")
+    text.append(hexadecimal: exemplar.span.span)
+    text.append("\"} ")
+    text.append(seconds: exemplar.value.count, places: 1)
+    text.append(" ")
+    text.append(seconds: exemplar.at.unixNanoseconds)
   }
 
-  private static func header(_ text: inout TextBytes, _ metric: Metric) {
-    text.append(text: "# TYPE faultline_\(metric.name) \(metric.kind.rawValue)\n")
-    if !metric.unit.isEmpty { text.append(text: "# UNIT faultline_\(metric.name) \(metric.unit)\n") }
-    text.append(text: "# HELP faultline_\(metric.name) ")
-    escaped(&text, metric.help)
-    text.append("\n")
+  /// An `escaped-string` of the grammar.
+  static func escaped(_ text: String) -> String {
+    guard text.utf8.contains(where: "\\\"\n".utf8.contains) else { return text }
+    return text.unicodeScalars.map { $0 == "\n" ? "\\n" : $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)" }.joined()
   }
+}
 
-  private static func write(_ text: inout TextBytes, _ sample: MetricSample, processes: [String]) {
-    func line(_ suffix: StaticString, bound: Int64?? = nil, _ value: (inout TextBytes) -> Void) {
-      text.append("faultline_")
-      text.append(text: sample.metric.name)
-      text.append(suffix)
-      labels(&text, sample, processes: processes, bound: bound)
-      text.append(UInt8(ascii: " "))
-      value(&text)
-      text.append(UInt8(ascii: " "))
-      text.append(seconds: sample.at.unixNanoseconds)
-      text.append(UInt8(ascii: "\n"))
-    }
-    switch (sample.metric.kind, sample.value) {
-    case (.counter, .counter(let count)):
-      line("_total") { $0.append(decimal: count) }
-    case (.gauge, .gauge(let value)):
-      line("") { $0.append(decimal: value) }
-    case (.histogram, .histogram(let histogram)):
-      var below: UInt64 = 0
-      for (bucket, count) in histogram.counts.enumerated() {
-        below += count
-        let bound = bucket < Metric.bounds.count ? Metric.bounds[bucket] : nil
-        line("_bucket", bound: .some(bound)) { $0.append(decimal: below) }
-      }
-      line("_sum") { $0.append(seconds: histogram.sum.count, places: 1) }
-      line("_count") { $0.append(decimal: histogram.count) }
-    default:
-      preconditionFailure("a \(sample.metric.kind) was sampled as something else: \(sample.metric.name)")
-    }
-  }
-
-  /// `bound` is `.none` for lines that are no buckets, and `.some(nil)` for the `+Inf` bucket.
-  private static func labels(
-    _ text: inout TextBytes, _ sample: MetricSample, processes: [String], bound: Int64??
-  ) {
-    var separator = UInt8(ascii: "{")
-    func begin(_ name: String) {
-      text.append(separator)
-      separator = UInt8(ascii: ",")
-      text.append(text: name)
-      text.append("=\"")
-    }
-    if let process = sample.process {
-      begin("process")
-      escaped(&text, processes[process])
-      text.append(UInt8(ascii: "\""))
-    }
-    if let label = sample.label {
-      guard let name = sample.metric.labelName else { preconditionFailure("\(sample.metric.name) has no label") }
-      begin(name)
-      escaped(&text, label.description)
-      text.append(UInt8(ascii: "\""))
-    }
-    if case .some(let bound) = bound {
-      begin("le")
-      if let bound { text.append(seconds: bound, places: 1) } else { text.append("+Inf") }
-      text.append(UInt8(ascii: "\""))
-    }
-    if separator == UInt8(ascii: ",") { text.append(UInt8(ascii: "}")) }
-  }
-
-  /// Writes an `escaped-string` of the grammar: escapes the backslash, the quotation mark and the line feed.
-  private static func escaped(_ text: inout TextBytes, _ string: String) {
-    for byte in string.utf8 {
-      switch byte {
-      case UInt8(ascii: "\\"): text.append("\\\\")
-      case UInt8(ascii: "\""): text.append("\\\"")
-      case UInt8(ascii: "\n"): text.append("\\n")
-      default: text.append(byte)
-      }
-    }
-  }
+extension Metric {
+  var isInBillionths: Bool { unit == .seconds || unit == .ratio }
 }

@@ -81,6 +81,8 @@ package struct RunRecord: Sendable {
   /// The smallest scenario that fails in the same way, as `shrink` writes it; nil if there is none.
   package var smallest: String?
   package var trace: EventTrace?
+  /// The alerts that fired, if rules were rehearsed on the run.
+  package var alerts: [FiringAlert]?
   package var output = ProcessOutput()
   /// The names of the nodes, followed by those of the clients.
   package var processes: [String] = []
@@ -140,6 +142,10 @@ package struct RunRecord: Sendable {
     }
     if case .success(let bytes) = files(Self.smallestName) { smallest = String(decoding: bytes, as: UTF8.self) }
     if case .success(let bytes) = files(OutputLog.name) { output = OutputLog.read(bytes, processes: processes) }
+    if case .success(let bytes) = files(FiringAlert.file) {
+      alerts = try? JSONDecoder().decode([FiringAlert].self, from: Data(bytes))
+      if alerts == nil { lacking.append("\(FiringAlert.file) is damaged: no alert is shown.") }
+    }
     summary.faults = faults.isEmpty ? summary.faults : faults
   }
 

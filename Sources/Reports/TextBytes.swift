@@ -24,19 +24,24 @@ package struct TextBytes: Sendable {
   package mutating func append(decimal value: some FixedWidthInteger) {
     if value < 0 { bytes.append(UInt8(ascii: "-")) }
     var rest = UInt64(value.magnitude)
-    let start = bytes.count
-    repeat {
-      bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10))
-      rest /= 10
-    } while rest > 0
-    bytes[start...].reverse()
+    // Appending single bytes takes several times as long.
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+      var start = digits.count
+      repeat {
+        start -= 1
+        digits[start] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
+        rest /= 10
+      } while rest > 0
+      append(UnsafeBufferPointer(rebasing: digits[start...]))
+    }
   }
 
   /// 16 lowercase hexadecimal digits.
   package mutating func append(hexadecimal word: UInt64) {
-    for shift in stride(from: UInt64(60), through: 0, by: -4) {
-      let digit = UInt8(truncatingIfNeeded: word >> shift) & 15
-      bytes.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
+    let alphabet = ("0123456789abcdef" as StaticString).utf8Start
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 16) { digits in
+      for place in 0..<16 { digits[place] = alphabet[Int(word >> (60 - 4 * place) & 15)] }
+      append(UnsafeBufferPointer(rebasing: digits[..<16]))
     }
   }
 
@@ -62,5 +67,5 @@ package struct TextBytes: Sendable {
 extension Instant {
   /// Nanoseconds since 1970, for programs that need dates. Virtual time begins at 2000-01-01T00:00:00Z. Its ten years
   /// end in 2010, far below the limit of 63 bits.
-  var unixNanoseconds: Int64 { 946_684_800_000_000_000 + nanoseconds }
+  package var unixNanoseconds: Int64 { 946_684_800_000_000_000 + nanoseconds }
 }

@@ -1,8 +1,9 @@
 import Language
 import Scenarios
+import Telemetry
 import World
 
-/// Generates the documentation's tables of scenario keys, measures and rare events.
+/// Generates the documentation's tables of scenario keys, measures, rare events, spans and metrics.
 package enum KeyTables {
   /// The sections, with their names in the documentation.
   private static var sections: [(name: String, rows: [KeyRow])] {
@@ -10,7 +11,7 @@ package enum KeyTables {
       ("scenario", Scenario.keys.rows.filter { !$0.name.contains(".") }),
       ("cluster", Scenario.Cluster.keys.rows), ("network", LinkChange.networkKeys.rows),
       ("disks", DiskChange.sectionKeys.rows), ("clocks", ClockProfile.sectionKeys.rows),
-      ("resources", ResourceProfile.keys.rows),
+      ("resources", ResourceProfile.keys.rows), ("telemetry", TelemetrySettings.keys.rows),
       ("faults", FaultContext.allKinds.flatMap { rows(of: $0) }),
       ("workload", Scenario.WorkloadPlan.keys(Units.longestDuration).rows),
     ]
@@ -44,7 +45,22 @@ package enum KeyTables {
         "<!-- rare events -->",
         ["| event | what happened |", "|---|---|"] + Scenario.marks.map { "| `\($0.name)` | \($0.explanation) |" }
       ),
+      ("<!-- spans -->", ["| span | kind | meaning |", "|---|---|---|"] + SpanType.allCases.map(row)),
+      (
+        "<!-- metrics -->",
+        ["| metric | type | labels | meaning |", "|---|---|---|---|"] + Metric.allCases.map(row)
+      ),
     ]
+  }
+
+  private static func row(_ type: SpanType) -> String {
+    "| `\(type.definition.name)` | \(type.definition.kind) | \(type.definition.help) |"
+  }
+
+  private static func row(_ metric: Metric) -> String {
+    let name = metric.kind == .counter ? metric.seriesNames[0] : metric.name
+    return
+      "| `\(name)` | \(metric.kind) | \(metric.labels.map { "`\($0)`" }.joined(separator: ", ")) | \(metric.help) |"
   }
 
   /// Replaces the text between a line such as `<!-- keys of cluster -->` and the next empty line by its table. The rest

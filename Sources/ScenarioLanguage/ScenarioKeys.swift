@@ -1,6 +1,7 @@
 import Language
 import Primitives
 import Scenarios
+import Telemetry
 import World
 
 // The sections of a scenario. Parts that `Key` only describes are read by `ScenarioReader` and written by
@@ -39,6 +40,8 @@ extension Scenario {
       "expect", ["type": "array", "minItems": 1, "items": ScenarioSchema.expectation],
       "What must hold for the run to pass."
     ).required
+    Key("telemetry", \.telemetry, TelemetrySettings.keys.format, TelemetrySettings.keys.explanation)
+      .listing(TelemetrySettings.keys).written { $0.telemetry != TelemetrySettings() }
     Key("sweep", ScenarioSchema.sweep, "The seeds and settings that a sweep runs; a single run ignores them.")
   } check: { scenario, fields throws(ScenarioError) in
     guard let healAt = fields.optional("heal_at") else {

@@ -79,6 +79,9 @@ package enum ScenarioReader {
     scenario.network = try network(fields.optional("network"), hosts)
     (scenario.disks, scenario.diskBudget) = try disks(fields.optional("disks"), nodeDisks: nodeDisks, hosts)
     scenario.clocks = try clocks(fields.optional("clocks"), hosts)
+    if let field = fields.optional("telemetry") {
+      try scenario.telemetry.check(field, hosts, lasting: scenario.duration)
+    }
 
     let faults = fields.optional("faults")
     scenario.faults = try self.faults(

@@ -2,6 +2,7 @@ import KeyValue
 import Outcomes
 import Primitives
 import RPC
+import Telemetry
 import World
 
 /// A validated scenario: everything that determines a run, with all defaults filled in. Only the reader in
@@ -22,6 +23,7 @@ package struct Scenario: Hashable, Sendable {
   package var diskBudget: DiskBudget
   package var clocks: PerHost<ClockProfile>
   package var resources = ResourceProfile()
+  package var telemetry = TelemetrySettings()
   package var workload: WorkloadPlan?
   package var faults: [PlannedFault]
   /// Random choices whose results the scenario fixes.

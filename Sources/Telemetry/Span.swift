@@ -1,149 +1,143 @@
 import Primitives
 
-/// A program's own identifier for one of its open spans: a subject and a number, such as a log index or an operation.
-/// Programs never see span IDs; the host assigns them.
+/// A program's own identifier for one of its open spans. Programs never see span IDs; the host assigns them.
+///
+/// The two numbers, such as a log index and a peer, also become attributes, with the names that the type gives them.
 public struct SpanKey: Hashable, Sendable {
-  public let subject: UInt8
   public let number: UInt64
   public let detail: UInt32
+  public let type: SpanType
 
   @inlinable
-  public init(subject: UInt8, number: UInt64, detail: UInt32 = 0) {
-    self.subject = subject
+  public init(_ type: SpanType, _ number: UInt64 = 0, _ detail: UInt32 = 0) {
+    self.type = type
     self.number = number
     self.detail = detail
   }
 }
 
-/// The relation of a span to its parent's work (OpenTelemetry's SpanKind; the numbers are OTLP's).
-public enum SpanKind: UInt8, Sendable {
-  case `internal` = 1
-  case server = 2
-  case client = 3
-}
-
-/// How a span ended (the numbers are OTLP's Status.StatusCode).
+/// How a span ended.
 public enum SpanStatus: Hashable, Sendable {
+  /// The span was still open when the run ended.
+  case unfinished
+  /// The work was neither a success nor a failure.
   case unset
   case ok
   case error(StaticText)
+  /// The span's process ended, for this reason.
+  case exception(StaticText)
 
-  public var code: Int {
+  /// The reason for an error or an exception.
+  public var failure: StaticText? {
     switch self {
-    case .unset: 0
-    case .ok: 1
-    case .error: 2
+    case .error(let reason), .exception(let reason): reason
+    case .unfinished, .unset, .ok: nil
     }
   }
-}
-
-/// A constant text, usually a literal. It is comparable and cheap to copy.
-// Unchecked, because the bytes never change and are never freed.
-public struct StaticText: Hashable, @unchecked Sendable, ExpressibleByStringLiteral, CustomStringConvertible {
-  private let start: UnsafePointer<UInt8>
-  public let count: Int
-
-  public init(stringLiteral text: StaticString) { (start, count) = (text.utf8Start, text.utf8CodeUnitCount) }
-
-  /// Keeps a copy of `text` in memory for ever. It is for the few names that are only known when the program runs.
-  public init(keeping text: String) {
-    let copy = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: max(1, text.utf8.count))
-    _ = copy.initialize(from: text.utf8)
-    (start, count) = (UnsafePointer(copy.baseAddress!), text.utf8.count)
-  }
-
-  /// The text in UTF-8.
-  public var bytes: UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(start: start, count: count) }
-  public var description: String { String(decoding: bytes, as: UTF8.self) }
-
-  // Usually both are the same literal, so the addresses are compared first. No string is created.
-  public static func == (left: StaticText, right: StaticText) -> Bool {
-    left.count == right.count && (left.start == right.start || left.bytes.elementsEqual(right.bytes))
-  }
-  public func hash(into hasher: inout Hasher) { hasher.combine(bytes: UnsafeRawBufferPointer(bytes)) }
 }
 
 /// The value of an attribute.
 public enum AttributeValue: Hashable, Sendable {
   case integer(Int64)
-  case text(String)
+  case text(StaticText)
   case flag(Bool)
+  /// It is written as the name of the host.
+  case host(NodeID)
 }
 
-/// A name and a value that describe a span.
-public struct Attribute: Hashable, Sendable {
-  public let name: StaticText
-  public let value: AttributeValue
-
-  public init(_ name: StaticText, _ value: AttributeValue) {
-    self.name = name
-    self.value = value
-  }
-
-  public init(_ name: StaticText, _ value: UInt64) { self.init(name, .integer(Int64(clamping: value))) }
-}
-
-/// The parent of a new span.
-public enum SpanParent: Hashable, Sendable {
-  /// No parent: the span begins a new trace.
-  case root
-  /// The span that came with the input of this step. If there was none, the new span begins a trace.
+/// A span that another one refers to.
+public enum SpanReference: Hashable, Sendable {
+  /// The span that came with the input of this step.
   case incoming
-  /// One of the program's own open spans. If it is no longer open, the new span begins a trace.
+  /// One of the program's own open spans.
   case key(SpanKey)
 }
 
-/// Spans and metrics that a program reports. They are not part of the digest, and are dropped if telemetry is off.
-public enum TelemetryEffect: Sendable {
-  case start(SpanKey, StaticText, SpanKind, parent: SpanParent, [Attribute])
-  case annotate(SpanKey, Attribute)
+/// Spans and metrics that a program reports. They are not part of the digest, and are dropped if telemetry is off. No
+/// case holds a reference, so that a span which is not sampled costs little.
+public enum TelemetryEffect: Hashable, Sendable {
+  /// Without a parent, the span begins a trace. Nothing is recorded if the parent does not exist, or if the key is open.
+  case start(SpanKey, parent: SpanReference? = nil)
+  case annotate(SpanKey, StaticText, AttributeValue)
+  case link(SpanKey, to: SpanReference)
   case end(SpanKey, SpanStatus)
-  /// `label`: the label of the series, if the metric has one.
-  case add(Metric, UInt64, label: StaticText? = nil)
-  case set(Metric, Int64)
-  case observe(Metric, Nanoseconds)
+  /// Increases a counter.
+  case add(SeriesKey, Int64 = 1)
+  /// Adds a value to a histogram. `exemplar` is the span of the work that took this long.
+  case observe(SeriesKey, Nanoseconds, exemplar: SpanKey? = nil)
 }
 
-/// The identity of a span, sent along with a message: the trace-id and parent-id of W3C Trace Context (section 3.2.2).
-/// Neither is ever all zero.
-public struct TraceContext: Hashable, Sendable {
-  public let traceHigh: UInt64
-  public let traceLow: UInt64
-  public let span: UInt64
+/// The 128 bits that identify a trace (W3C Trace Context, section 3.2.2.3).
+public struct TraceID: Hashable, Sendable {
+  public let high: UInt64
+  public let low: UInt64
 
   @inlinable
-  public init(traceHigh: UInt64, traceLow: UInt64, span: UInt64) {
-    self.traceHigh = traceHigh
-    self.traceLow = traceLow
-    self.span = span
+  public init(high: UInt64, low: UInt64) { (self.high, self.low) = (high, low) }
+}
+
+/// The identity of a span, which is sent along with a message. Neither of its IDs is zero.
+public struct TraceContext: Hashable, Sendable {
+  /// The optional headers that have reached the span. Their content is that of `TelemetrySettings`.
+  public struct Extras: OptionSet, Hashable, Sendable {
+    public let rawValue: UInt8
+    @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
+    @inlinable public static var traceState: Extras { Extras(rawValue: 1) }
+    @inlinable public static var baggage: Extras { Extras(rawValue: 2) }
+  }
+
+  public var trace: TraceID
+  public var span: UInt64
+  // Two bytes, because every message in flight has room for a context.
+  @usableFromInline let owner: UInt16
+  public var isSampled: Bool
+  public var extras: Extras
+
+  /// The index of the process that began the span.
+  @inlinable public var process: Int { Int(owner) }
+
+  @inlinable
+  public init(trace: TraceID, span: UInt64, process: Int, isSampled: Bool = true, extras: Extras = []) {
+    (self.trace, self.span, owner) = (trace, span, UInt16(process))
+    (self.isSampled, self.extras) = (isSampled, extras)
   }
 }
 
-/// A finished span. Times are virtual; `process` is an index into the recording's processes.
+/// A sampled span. Times are virtual.
 public struct Span: Hashable, Sendable {
   public let context: TraceContext
-  /// nil for the first span of a trace.
-  public let parent: UInt64?
-  public let name: StaticText
-  public let kind: SpanKind
-  public let process: Int
+  /// 0 for the first span of a trace.
+  public let parent: UInt64
   public let start: Instant
-  public let end: Instant
-  public let attributes: [Attribute]
-  public let status: SpanStatus
+  public var end: Instant
+  public let key: SpanKey
+  public var status = SpanStatus.unfinished
 
-  public init(
-    context: TraceContext, parent: UInt64?, name: StaticText, kind: SpanKind, process: Int,
-    start: Instant, end: Instant, attributes: [Attribute], status: SpanStatus
-  ) {
-    self.context = context
-    self.parent = parent
-    self.name = name
-    self.kind = kind
-    self.process = process
-    self.start = start
-    self.end = end
-    self.attributes = attributes
-    self.status = status
+  @inlinable
+  public init(_ key: SpanKey, _ context: TraceContext, parent: UInt64, start: Instant) {
+    (self.key, self.context, self.parent, self.start, end) = (key, context, parent, start, start)
   }
+}
+
+/// The sampled spans of a run, in the order in which they began.
+public struct Traces: Hashable, Sendable {
+  /// What only some spans have.
+  public enum Note: Hashable, Sendable {
+    case attribute(StaticText, AttributeValue)
+    case link(TraceContext)
+    case exception(type: String, message: String)
+  }
+
+  public struct Entry: Hashable, Sendable {
+    /// The ID of the span.
+    public let span: UInt64
+    public let note: Note
+  }
+
+  public var spans: [Span] = []
+  public private(set) var notes: [Entry] = []
+
+  public init() {}
+
+  public mutating func add(_ note: Note, to span: TraceContext) { notes.append(Entry(span: span.span, note: note)) }
 }

@@ -225,8 +225,8 @@ import Telemetry
   @usableFromInline package var processes: [String]
   @usableFromInline package var history: [HistoryEvent] = []
   package var output = ProcessOutput()
-  @usableFromInline package var spans: [Span] = []
-  @usableFromInline package var samples: [MetricSample] = []
+  package var traces = Traces()
+  package var metrics = SampledMetrics()
   @usableFromInline package var messages = MessageCounts()
   @usableFromInline package var incidents = IncidentCounts()
   @usableFromInline package var faults: [FaultRecord] = []

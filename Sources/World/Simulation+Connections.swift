@@ -56,8 +56,8 @@ extension Simulation {
     let succeeds = isAccepted && !isCut && processes[index(of: Endpoint(link.to))].state != .down
     if telemetry.isOn {
       telemetry.dialled(
-        from: index(of: Endpoint(link.from)), to: link.to, context, during: now..<ready, fails: !succeeds,
-        isAgain: ordinal > 0, choices)
+        from: index(of: Endpoint(link.from)), to: link.to, context, attempt: ordinal + 1, during: now..<ready,
+        fails: !succeeds)
     }
     if succeeds {
       open(number, at: ready)

@@ -19,6 +19,7 @@ extension Simulation {
   @inlinable
   mutating func beginSync(_ token: WriteToken, directory: Bool, of index: Int) {
     if faults.someAct { credit(.syncsAffected, on: index) }
+    if telemetry.measures { telemetry.beginSync(of: index, at: now) }
     let number = processes[index].disk.synced
     processes[index].disk.synced &+= 1
     processes[index].disk.beginSync(token, directory: directory)
@@ -53,7 +54,7 @@ extension Simulation {
     let before = misdirects ? processes[index].disk.durable.map(\.end) : []
     processes[index].disk.endSync(outcome)
     if misdirects { misdirect(of: index, after: before) }
-    if succeeded, telemetry.isOn { telemetry.metrics?.add(.diskWrites, 1, of: index) }
+    if telemetry.measures { telemetry.endSync(of: index, succeeded: succeeded, at: now) }
     give(
       succeeded ? .writeCompleted(token) : .writeFailed(token), to: index, nil,
       mark: (succeeded ? 4 : 5) | token.rawValue << 8)

@@ -4,39 +4,6 @@ import Telemetry
 
 /// The results of a run.
 extension Simulation {
-  /// Samples every metric at each multiple of the interval up to `time`.
-  @usableFromInline mutating func sample(upTo time: Instant) {
-    guard let interval = plan.telemetry.sampling else { return }
-    while nextSample <= time {
-      telemetry.metrics?.sample(at: nextSample)
-      for index in processes.indices {
-        let process = processes[index]
-        let up: Int64 = process.state == .down ? 0 : 1
-        telemetry.metrics?.sample(.processRestarts, .counter(process.restarts), process: index, at: nextSample)
-        telemetry.metrics?.sample(.processUp, .gauge(up), process: index, at: nextSample)
-      }
-      sampleWorld(at: nextSample)
-      nextSample = nextSample + interval
-    }
-  }
-
-  private mutating func sampleWorld(at time: Instant) {
-    let (outcomes, connections) = (operations.outcomes, counts.connections)
-    var counters: [(metric: Metric, label: StaticText?, count: UInt64)] = [
-      (.clientOperations, "ok", outcomes.ok), (.clientOperations, "fail", outcomes.fail),
-      (.clientOperations, "info", outcomes.info), (.messagesSent, nil, counts.sent),
-      (.messagesDelivered, nil, counts.delivered), (.messagesDuplicated, nil, counts.duplicated),
-      (.connectionsOpened, nil, connections.opened), (.connectionsFailed, nil, connections.failed),
-    ]
-    counters += DropReason.allCases.filter(\.endsConnections).map {
-      (.connectionsClosed, $0.name, connections.closed[$0.rawValue])
-    }
-    counters += DropReason.allCases.map { (.messagesDropped, $0.name, counts.dropped[$0.rawValue]) }
-    for (metric, label, count) in counters {
-      telemetry.metrics?.sample(metric, .counter(count), label: label, at: time)
-    }
-  }
-
   private func history() -> [HistoryEvent] {
     guard let source = plan.workload?.value.source else { return [] }
     return operations.history(endingAt: now) { source.request(number: $0, choices: requestChoices) }
@@ -46,8 +13,8 @@ extension Simulation {
   @usableFromInline package func recording() -> Recording {
     var recording = Recording(processes: plan.names)
     recording.history = history()
-    recording.spans = telemetry.spans(endingAt: now)
-    recording.samples = telemetry.metrics?.samples ?? []
+    recording.traces = telemetry.traces(endingAt: now)
+    recording.metrics = sampledMetrics
     recording.messages = counts
     recording.incidents = incidents
     recording.faults = faults.records

@@ -34,6 +34,10 @@ extension Simulation {
     var context = StepContext(
       monotonic: reading, wall: clocks[index].wall(reading), telemetry: telemetry.isOn, choices: choices,
       process: Entities(processes[index].endpoint.word), draws: draws[index])
+    if telemetry.isOn {
+      context.measures = telemetry.measures
+      context.isTraced = incoming != nil || telemetry.hasOpenSpans(index)
+    }
     let showsChange = processes[index].step(
       input, context: &context, effects: &effects, checker: &checker, index: index, at: now)
     draws[index] = context.draws
@@ -44,11 +48,13 @@ extension Simulation {
       processes[index].digest.fold(UInt64(bitPattern: reading.nanoseconds), mark)
       processes[index].digest.fold(UInt64(bitPattern: context.shownWall.nanoseconds), context.drawn)
     }
-    if telemetry.isOn { telemetry.take(effects.telemetry, of: index, incoming, at: now, choices) }
+    if telemetry.isOn, !effects.telemetry.isEmpty {
+      telemetry.take(effects.telemetry, of: index, incoming, at: now)
+    }
     if recorder.keepsTrace { recorder.touch(index) }
     if !effects.items.isEmpty { carryOutEffects(of: index) }
-    if telemetry.isOn {
-      telemetry.endStep(of: index)
+    if telemetry.isOn, context.isTraced || !effects.telemetry.isEmpty {
+      telemetry.endStep()
       effects.telemetry.removeAll(keepingCapacity: true)
     }
     if showsChange, faults.someWait { resolveWaitingFaults() }
@@ -71,7 +77,7 @@ extension Simulation {
     case .send(let message, let to, let after, let span):
       let mark = plan.digests ? message.mark : 0
       foldEffect(index, 1 | to.word << 8, mark)
-      let context = telemetry.isOn ? telemetry.context(of: span, in: index) : nil
+      let context = telemetry.isOn ? span.flatMap { telemetry.context(of: $0, in: index) } : nil
       send(message, from: index, to: to, after: after, mark: mark, context)
     case .setTimer(let timer, let after):
       foldEffect(index, 2 | UInt64(timer.rawValue) << 8, UInt64(bitPattern: after.count))

@@ -68,6 +68,7 @@ extension Simulation {
   mutating func invoke(_ number: UInt64, at index: Int, _ workload: Boxed<Workload<P.Requests>>) {
     let request = workload.value.source.request(number: number, choices: requestChoices)
     operations.invoke(number, by: index, at: now)
+    if telemetry.isOn { telemetry.invoke(number, request.name, by: index, at: now) }
     if recorder.keepsTrace { recorder.beginOperation(number) }
     let mark = plan.digests ? ProgramInput<P.Message, P.Record, P.Request>.mark(of: request, number) : 0
     give(.request(RequestID(number), consume request), to: index, nil, mark: mark)
@@ -76,6 +77,7 @@ extension Simulation {
   @inlinable
   mutating func finish(_ request: RequestID, _ response: P.Response, of index: Int) {
     operations.answer(request.rawValue, response, at: now)
+    if telemetry.isOn { telemetry.answer(request.rawValue, response.kind, of: index, at: now) }
     if plan.digests {
       var digest = Digest()
       response.fold(into: &digest)

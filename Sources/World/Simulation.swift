@@ -69,9 +69,9 @@ import Telemetry
     timers = ContiguousArray(repeating: nil, count: processes.count * StepLimits.timers)
     draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
     faults = FaultTracker(plan.faults)
-    telemetry = TelemetryRecorder(plan.telemetry, processes: plan.programs.count)
+    telemetry = TelemetryRecorder(plan.telemetry, names: plan.names, choices)
     recorder = TraceRecorder(plan)
-    nextSample = plan.telemetry.sampling.map { .zero + $0 } ?? .never
+    nextSample = plan.telemetry.sampling == nil ? .never : .zero
     rolling.fold(plan.seed, UInt64(plan.programs.count))
     for index in processes.indices { queue.push(.start(Int32(index), incarnation: 0), at: .zero) }
     scheduleWorkload()

@@ -1,6 +1,7 @@
 import Kernel
 import Node
 import Primitives
+import Telemetry
 
 /// Everything that determines a run. Two simulations with equal plans run identically.
 @usableFromInline package struct SimulationPlan<P: Program>: Sendable {
@@ -102,6 +103,9 @@ package struct ProgramInterface: Sendable {
   @usableFromInline package var spans: Bool
   /// The time between two samples of every metric; nil for no metrics.
   @usableFromInline package var sampling: Nanoseconds?
+  package var settings = TelemetrySettings()
+  /// Enters the IDs of spans, so that different scenarios with the same seed can be sent to one back end.
+  package var identity: UInt64 = 0
 
   @usableFromInline package static let off = TelemetryPlan(spans: false, sampling: nil)
 

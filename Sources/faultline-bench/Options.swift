@@ -26,7 +26,7 @@ struct Options: ParsableCommand {
   private static var groups: [any BenchmarkGroup] {
     [
       EventQueueBenchmark(), DigestBenchmark(), SimulationBenchmark(), CommitBenchmark(), SnapshotBenchmark(),
-      MeshBenchmark(), GuestBenchmark(), ServerBenchmark(), LinearizabilityBenchmark(),
+      MeshBenchmark(), GuestBenchmark(), ServerBenchmark(), LinearizabilityBenchmark(), TelemetryBenchmark(),
     ]
   }
 

@@ -415,3 +415,13 @@ def test_a_sweep_and_a_comparison_have_pages_that_fit(browser, tmp_path, width):
         assert page.tab.evaluate("document.documentElement.scrollWidth") <= width
         page.shot(f"{name if name == 'comparison' else 'sweep'}-{width}")
         page.__exit__(None)
+
+
+def test_rehearsed_alerts_have_lanes_below_the_faults(browser, tmp_path):
+    arguments = ["alerts", "rules/etcd.yml", "scenarios/alerts/quorum-lost.yaml", "--out", str(tmp_path), "--quiet"]
+    subprocess.run([FAULTLINE, *arguments], cwd=ROOT, check=True)
+    with Page(browser, next(tmp_path.glob("*/*"))) as page:
+        assert "etcdNoLeader" in page.tab.locator("#timeline .alert-name").all_text_contents()
+        alert, fault = (page.tab.locator(f"#timeline rect.{kind}").first.bounding_box() for kind in ("alert", "fault"))
+        assert fault["x"] < alert["x"] < fault["x"] + fault["width"] and alert["y"] > fault["y"]
+        page.shot("alerts")

@@ -71,7 +71,9 @@ struct ReadmeTests {
       }
     }
     #expect(!named.isEmpty)
-    let scenarios = ["leader-crash": "raft", "lazy-fsync": "field/failing"]
+    let scenarios = [
+      "leader-crash": "raft", "lazy-fsync": "field/failing", "leader-answers-by-itself": "field/failing",
+    ]
     for folder in named {
       let name = folder.split(separator: "/")[2]
       let place = try #require(scenarios[String(name)], "\(folder): which scenario makes it?")

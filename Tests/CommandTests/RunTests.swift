@@ -11,7 +11,8 @@ struct RunTests {
       let files = try Tool.files(in: folder)
       #expect(
         Set(files.keys.map { ($0 as NSString).lastPathComponent }) == [
-          "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "ledger.json", "scenario.yaml",
+          "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
+          "scenario.yaml",
           "tape.jsonl", "report.html",
         ])
       let place = try #require(files.keys.first { $0.hasSuffix("summary.json") })

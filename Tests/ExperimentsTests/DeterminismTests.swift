@@ -29,7 +29,7 @@ struct DeterminismTests {
     let plans = [
       TelemetryPlan.off, TelemetryPlan(spans: true, sampling: nil),
       TelemetryPlan(spans: false, sampling: .milliseconds(300)),
-      .everything(over: scenario.duration),
+      TelemetryPlan(scenario),
     ]
     let digests = try plans.map { try Run(scenario, seed: 99, telemetry: $0).perform().digest }
     #expect(Set(digests).count == 1)
@@ -62,7 +62,7 @@ struct DeterminismTests {
     let scenario = try Shelf.read("raft/majority-minority.yaml")
     let runs = try (0..<2).map { _ in try Run(scenario).perform() }
     #expect(runs[0] == runs[1])
-    #expect(!runs[0].recording.spans.isEmpty)
-    #expect(!runs[0].recording.samples.isEmpty)
+    #expect(!runs[0].recording.traces.spans.isEmpty)
+    #expect(!runs[0].recording.metrics.series.isEmpty)
   }
 }

@@ -24,19 +24,22 @@ struct HealingTraceTests {
       """)
     let result = try Run(plan).perform()
     let silent = try Run(plan, telemetry: .off).perform()
-    #expect(result.digest == silent.digest && silent.recording.spans.isEmpty)
-    let spans = result.recording.spans
-    let incidents = spans.filter { $0.name == "mape_k.incident" }
-    #expect(incidents.count == result.incidents.count && incidents.allSatisfy { $0.parent == nil })
-    let actions = spans.filter { "\($0.name)".hasPrefix("network.adaptation.") }
+    #expect(result.digest == silent.digest && silent.recording.traces.spans.isEmpty)
+    let spans = result.recording.traces.spans
+    let incidents = spans.filter { $0.key.type == .incident }
+    #expect(incidents.count == result.incidents.count && incidents.allSatisfy { $0.parent == 0 })
+    let actions = spans.filter { "\($0.key.type.definition.name)".hasPrefix("network.adaptation.") }
     #expect(actions.count == result.incidents.reduce(0) { $0 + $1.actions.count })
     for action in actions {
       #expect(
-        incidents.contains { $0.context.span == action.parent && $0.context.traceLow == action.context.traceLow })
+        incidents.contains { $0.context.span == action.parent && $0.context.trace == action.context.trace })
     }
     // The restart ends the incarnation that began it.
-    let restart = try #require(actions.first { $0.name == "network.adaptation.restart" })
-    if case .error = restart.status {} else { Issue.record("\(restart.status)") }
-    #expect(actions.contains { $0.name == "network.adaptation.release" && $0.status == .ok })
+    let restart = try #require(actions.first { $0.key.type == .restart })
+    if case .exception = restart.status {} else { Issue.record("\(restart.status)") }
+    #expect(actions.contains { $0.key.type == .release && $0.status == .ok })
+    let children = Dictionary(grouping: spans, by: \.parent)
+    let cycles = spans.filter { $0.key.type == .cycle }.map { children[$0.context.span]?.map(\.key.type) }
+    #expect(cycles.count > 150 && Set(cycles) == [[.monitor, .analyze, .plan, .execute, .knowledge]])
   }
 }

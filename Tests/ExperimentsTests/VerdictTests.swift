@@ -87,12 +87,9 @@ struct VerdictTests {
     let faults = "[{at: 3s, for: 4s, crash: leader}]"
     let result = try Run(scenario(Self.text("[safety]", faults: faults))).perform()
     let leader = result.recording.faults[0].occurrences[0].hosts[0].index
-    func followers(_ seconds: Int64) -> MetricValue? {
-      result.recording.samples.first {
-        $0.metric == .raftFollowers && $0.process == leader && $0.at == .zero + .seconds(seconds)
-      }?.value
-    }
-    #expect(followers(2) == .gauge(2) && followers(4) == .gauge(0) && followers(6) == .gauge(0))
+    let followers = try #require(
+      result.recording.metrics.series.first { $0.metric == .raftFollowers && $0.process == leader })
+    #expect([2, 4, 6].map { followers.values[$0] } == [2, 0, 0])
   }
 
   @Test("A run is inconclusive if its workload completes no operation")

@@ -35,7 +35,7 @@ struct HouseTests {
       "Histories": ["Primitives"],
       "RaftHosting": ["Primitives", "Language", "Node", "Raft"],
       "Transcripts": ["Primitives", "Raft"],
-      "Scenarios": ["Primitives", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"],
+      "Scenarios": ["Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"],
       // Real processes, which need the machine.
       "Processes": ["Primitives", "Node", "Sockets"],
       "ScenarioLanguage": experiments.union(programs),
@@ -43,6 +43,7 @@ struct HouseTests {
       "Reports": ["Primitives", "Telemetry", "Node", "World", "Histories", "Outcomes"],
       "Pages": ["Primitives", "World", "Outcomes", "Reports"],
       "Results": ["Primitives", "World", "Outcomes", "Reports", "Pages"],
+      "Observability": experiments.union(["ScenarioLanguage", "Experiments", "Reports", "Results"]),
       // Published experiments are about Raft.
       "Yardsticks": experiments.union(["RaftKVProgram", "ScenarioLanguage", "Experiments", "Reports", "Results"]),
       "Mutants": ["Primitives", "Experiments"],

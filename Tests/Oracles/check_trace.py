@@ -26,7 +26,7 @@ except ImportError as missing:
     sys.exit(0)
 
 ID_BYTES = {"traceId": 16, "spanId": 8, "parentSpanId": 8}
-TEXT_INTEGERS = {"startTimeUnixNano", "endTimeUnixNano", "timeUnixNano", "intValue"}
+TEXT_INTEGERS = {"startTimeUnixNano", "endTimeUnixNano", "timeUnixNano", "intValue", "asInt", "count", "zeroCount"}
 ENUMS = {"kind": range(1, 6), "code": range(0, 3)}
 
 

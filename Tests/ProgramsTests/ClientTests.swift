@@ -411,22 +411,16 @@ struct ClientTests {
       .message(
         .response(KVResponse(request: RequestID(1), attempt: 2, answer: .outcome(Self.done))),
         from: Endpoint(NodeID(2))))
-    var (starts, labels, retries): ([StaticText], [StaticText], UInt64) = ([], [], 0)
-    var (parents, operation): ([SpanParent], SpanKey?) = ([], nil)
-    for effect in told {
-      switch effect {
-      case .start(_, let name, _, parent: let parent, _):
-        starts.append(name)
-        if name == "client.attempt" { parents.append(parent) }
-        if case .start(let key, "client.put", _, _, _) = effect { operation = key }
-      case .add(.clientAttempts, 1, label: let label?): labels.append(label)
-      case .add(.clientRetries, let count, _): retries += count
-      default: break
-      }
-    }
-    #expect(starts == ["client.put", "client.attempt", "client.attempt"])
-    #expect(labels == ["refused", "ok"] && retries == 1)
-    let key = try #require(operation)
-    #expect(parents == [.key(key), .key(key)])
+    let (first, second, parent) = (
+      SpanKey(.attempt, 1, 1), SpanKey(.attempt, 1, 2), SpanReference.key(SpanKey(.operation, 1))
+    )
+    let expected: [TelemetryEffect] = [
+      .start(first, parent: parent), .annotate(first, "server.address", .host(NodeID(0))),
+      .end(first, .error("refused")), .add(SeriesKey(.clientAttempts, "refused")),
+      .start(second, parent: parent), .annotate(second, "server.address", .host(NodeID(2))),
+      .add(SeriesKey(.clientRetries)),
+      .end(second, .ok), .add(SeriesKey(.clientAttempts, "ok")),
+    ]
+    #expect(told == expected)
   }
 }

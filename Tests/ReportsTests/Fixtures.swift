@@ -13,22 +13,8 @@ func lines(_ bytes: [UInt8]) -> [String] {
 
 /// Test data with one of each kind of record.
 enum Fixture {
-  static func span(
-    _ number: UInt64, parent: UInt64? = nil, process: Int = 0, trace: UInt64 = 1, start: Int64 = 0,
-    end: Int64 = 1_000_000, attributes: [Attribute] = [], status: SpanStatus = .unset
-  ) -> Span {
-    Span(
-      context: TraceContext(traceHigh: 0xAB, traceLow: trace, span: number), parent: parent,
-      name: "raft.append", kind: .internal, process: process, start: Instant(nanoseconds: start),
-      end: Instant(nanoseconds: end), attributes: attributes, status: status)
-  }
-
-  static func sample(
-    _ metric: Metric, _ process: Int?, _ label: StaticText? = nil, at milliseconds: Int64, _ value: MetricValue
-  ) -> MetricSample {
-    MetricSample(
-      metric: metric, process: process, label: label, at: Instant(nanoseconds: milliseconds * 1_000_000),
-      value: value)
+  static func source(_ recording: Recording) -> TelemetrySource {
+    TelemetrySource(recording, nodes: 1, scenario: "s", run: "7-ab", version: "1.0.0")
   }
 
   static func fault() -> FaultRecord {

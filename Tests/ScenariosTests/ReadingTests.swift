@@ -425,7 +425,7 @@ struct SchemaTests {
     "The generated tables in the documentation are up to date",
     arguments: [
       ("scenarios.md", "<!-- keys of cluster -->\n| key |"), ("scenarios.md", "<!-- measures -->\n| measure |"),
-      ("search.md", "<!-- rare events -->\n| event |"),
+      ("search.md", "<!-- rare events -->\n| event |"), ("telemetry.md", "<!-- spans -->\n| span |"),
     ])
   func tables(page: String, table: String) throws {
     let folder = "\(#filePath.split(separator: "/").dropLast(3).reduce("") { "\($0)/\($1)" })/docs"

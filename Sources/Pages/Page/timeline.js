@@ -15,10 +15,12 @@ class Timeline extends Picture {
     // Some programs have services besides clients.
     const others = run.processes.every((name, i) => i < run.nodes || /^c\d+$/.test(name)) ? 'clients' : 'other processes';
     this.lanesAt = served ? LANES : 30;
-    const bottom = this.lanesAt + run.rows.length * ROW, height = bottom + 26;
+    const alertsAt = this.lanesAt + run.rows.length * ROW, alerts = [...new Set((run.alerts ?? []).map(({ name }) => name))];
+    const bottom = alertsAt + (run.alerts ? Math.max(1, alerts.length) * ROW : 0), height = bottom + 26;
     const parts = served ? [this.service()] : [];
     parts.push(this.bands(bottom));
     run.rows.forEach((process, row) => parts.push(this.lane(process, this.lanesAt + row * ROW)));
+    if (run.alerts) parts.push(this.alerts(alerts, alertsAt));
     const middle = (process) => (run.rows.includes(process) ? this.lanesAt + run.rows.indexOf(process) * ROW + ROW / 2 : undefined);
     parts.push(...this.marks(this.lanesAt - 8, bottom, 6, middle), axis.draw(plot, bottom));
     for (const [, left, right] of axis.visible([this.look.axis], plot)) {
@@ -152,6 +154,23 @@ class Timeline extends Picture {
       }
       bin = end;
     }
+    return parts.join('');
+  }
+
+  // A lane for each alert that fired. The edges of the faults reach down across them.
+  alerts(names, top) {
+    const { run, axis, plot } = this, parts = [`<text class="label" x="4" y="${top + 17}">alerts</text>`];
+    if (!names.length) parts.push(`<text class="note" x="${plot.left + 5}" y="${top + 17}">no alert fired</text>`);
+    names.forEach((name, row) => {
+      const y = top + row * ROW, shown = [...axis.visible(run.alerts.filter((alert) => alert.name === name), plot)];
+      parts.push(`<path class="base" d="M${plot.left} ${y + ROW - 0.5}h${plot.width}"/>`);
+      for (const [{ instance, from, until }, a, b] of shown) {
+        parts.push(`<rect class="alert" x="${round(a)}" y="${y + 3}" width="${round(Math.max(2, b - a))}" height="${ROW - 7}"><title>${
+          escapeText(`${name}${instance && ` for ${instance}`}: fired from ${moment(from)} to ${moment(until)}`)}</title></rect>`);
+      }
+      const x = Math.min(shown[0]?.[1] ?? plot.left, plot.left + plot.width - name.length * 7);
+      parts.push(`<text class="alert-name" x="${round(x + 5)}" y="${y + 17}">${escapeText(name)}</text>`);
+    });
     return parts.join('');
   }
 

@@ -30,7 +30,7 @@ extension Mesh {
     // The first cycle starts at a random time, so that the loops of different nodes do not run at the same time.
     let phase = context.choose(
       .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing!.loop.interval + Nanoseconds(1)))
-    effects.append(.setTimer(Self.cycleTimer, after: phase))
+    scheduleCycle(after: phase, from: now, &effects)
   }
 
   mutating func healingTimerFired(
@@ -68,7 +68,7 @@ extension Mesh {
         turn(at: now)
         // Brings the next cycle forward, so that a member that has just died is called soon. If others are being called
         // already, the next cycle is soon enough.
-        if healing!.calls, !wasCalling { effects.append(.setTimer(Self.cycleTimer, after: cycleInterval)) }
+        if healing!.calls, !wasCalling { scheduleCycle(after: cycleInterval, from: now, &effects) }
       }
     }
     if healing!.registryHasChanged {
@@ -91,15 +91,21 @@ extension Mesh {
 
   // MARK: Cycles
 
+  private mutating func scheduleCycle(after time: Nanoseconds, from now: Instant, _ effects: inout Effects<Mesh>) {
+    effects.append(.setTimer(Self.cycleTimer, after: time))
+    trace.cycleDue = now + time
+  }
+
   mutating func cycle(
     _ reading: ResourceReading, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     guard healing != nil else { return }
     let now = context.monotonic
+    if trace.isOn { traceReadings(at: now, &effects) }
     observe(reading, at: now)
     observeLinks(at: now)
     turn(at: now)
-    effects.append(.setTimer(Self.cycleTimer, after: cycleInterval))
+    scheduleCycle(after: cycleInterval, from: now, &effects)
     for death in healing!.dead where !death.isReported { send(.call(isAnswer: false), to: death.node, &effects) }
     guard settings.value.hello != nil else { return }
     let neighbours = settings.value.topology.neighbours(of: id)

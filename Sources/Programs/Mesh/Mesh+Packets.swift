@@ -2,6 +2,7 @@ import Membership
 import Node
 import Primitives
 import Routing
+import Telemetry
 
 extension Mesh {
   // MARK: Packets
@@ -9,21 +10,27 @@ extension Mesh {
   /// - Returns: whether there was a route.
   @discardableResult
   mutating func send(
-    _ content: MeshPacket.Content, to destination: NodeID, _ effects: inout Effects<Mesh>
+    _ content: MeshPacket.Content, to destination: NodeID, under span: SpanKey? = nil,
+    _ effects: inout Effects<Mesh>
   ) -> Bool {
     guard let hop = routes.nextHop(to: destination) else { return false }
-    effects.send(.packet(MeshPacket(from: id, to: destination, content)), to: Endpoint(hop))
+    effects.send(.packet(MeshPacket(from: id, to: destination, content)), to: Endpoint(hop), under: span)
     return true
   }
 
   mutating func handOn(_ packet: MeshPacket, _ effects: inout Effects<Mesh>) {
+    var span: SpanKey?
+    if trace.isOn, case .ask = packet.content { span = SpanKey(.forward) }
+    if let span { effects.report(.start(span, parent: .incoming)) }
     // No route has as many links as there are nodes. A packet that was forwarded this often is in a routing loop.
     guard Int(packet.hops) < settings.value.topology.nodes, let hop = routes.nextHop(to: packet.destination) else {
+      if let span { effects.report(.end(span, .error("no route"))) }
       return
     }
     var packet = packet
     packet.hops += 1
-    effects.send(.packet(packet), to: Endpoint(hop))
+    effects.send(.packet(packet), to: Endpoint(hop), under: span)
+    if let span { effects.report(.end(span, .ok)) }
   }
 
   // MARK: Actions of the node's parts

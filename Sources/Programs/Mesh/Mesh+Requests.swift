@@ -1,6 +1,7 @@
 import Membership
 import Node
 import Primitives
+import Telemetry
 
 /// Requests: received from clients of this node, and served by the owners of their keys.
 extension Mesh {
@@ -13,7 +14,9 @@ extension Mesh {
       wait(for: request, at: now, &effects)
       return begin(request, operation, for: id, at: now, &effects)
     }
-    guard members.status(of: owner) != .dead, send(.ask(request, operation), to: owner, &effects) else {
+    let span = SpanKey(.operation, request.rawValue)
+    guard members.status(of: owner) != .dead, send(.ask(request, operation), to: owner, under: span, &effects)
+    else {
       return effects.append(.reply(request, .unreachable))
     }
     wait(for: request, at: now, &effects)
@@ -51,6 +54,7 @@ extension Mesh {
       // A request of this node may be forwarded back to it, if it owns the key by now. It may have timed out in the
       // meantime.
       guard packet.source != id || open.contains(where: { $0.request == request }) else { return }
+      if trace.isOn { effects.report(.start(SpanKey(.serve, request.rawValue), parent: .incoming)) }
       return begin(request, operation, for: packet.source, at: now, &effects)
     }
     // A node with an older registry asks the former owner, which forwards the request.
@@ -79,6 +83,9 @@ extension Mesh {
   private mutating func tell(
     _ source: NodeID, of request: RequestID, _ outcome: MeshOutcome, _ effects: inout Effects<Mesh>
   ) {
+    if trace.isOn {
+      effects.report(.end(SpanKey(.serve, request.rawValue), outcome == .overloaded ? .error("overloaded") : .ok))
+    }
     if source == id { return settle(request, outcome, &effects) }
     send(outcome == .overloaded ? .refusal(request) : .answer(request), to: source, &effects)
   }

@@ -41,6 +41,7 @@ public struct Mesh: Program {
   package internal(set) var registry = Registry()
   /// nil if healing is not configured.
   package internal(set) var healing: Healing?
+  var trace = MeshTrace()
 
   struct Open: Hashable, Sendable {
     let request: RequestID
@@ -86,6 +87,7 @@ public struct Mesh: Program {
 
   public mutating func step(_ input: Input<Mesh>, context: inout StepContext, effects: inout Effects<Mesh>) {
     healing?.beginStep()
+    trace.isOn = context.telemetry
     switch input {
     case .started(let recovered): begin(recovered, &context, &effects)
     case .message(let message, let sender): receive(message, from: sender.host, &context, &effects)
@@ -107,7 +109,9 @@ public struct Mesh: Program {
     case .writeFailed: effects.append(.exit("write failed"))
     case .connectionClosed, .undelivered: break
     }
-    if healing != nil { endStep(&context, &effects) }
+    guard healing != nil else { return }
+    endStep(&context, &effects)
+    if trace.isOn { traceLoop(after: input, at: context.monotonic, &effects) }
   }
 
   // MARK: Start

@@ -1,50 +1,182 @@
 import ControlLoop
+import Membership
 import Node
 import Primitives
 import Telemetry
 
-/// The spans of a control loop. Each incident is a trace: `mape_k.incident` from its diagnosis to its end, with a child
-/// span `network.adaptation.…` for each action. Spans that are open when the node stops end with an error.
-enum MeshTrace {
-  private static func key(_ id: Incident.ID) -> SpanKey { SpanKey(subject: 1, number: UInt64(id.rawValue)) }
-  private static func key(_ ticket: Ticket) -> SpanKey { SpanKey(subject: 2, number: UInt64(ticket.rawValue)) }
+/// What a node remembers for its spans and metrics. It does not influence what the node does.
+struct MeshTrace: Sendable {
+  var isOn = false
+  /// When the next cycle is due.
+  var cycleDue = Instant.zero
+  fileprivate var cycles: UInt64 = 0
+  fileprivate var isInCycle = false
+  /// When the actions in progress began.
+  fileprivate var actions: [Ticket: Instant] = [:]
+  fileprivate var recovered: Set<Incident.ID> = []
+}
 
-  static func tell(_ report: Report, _ effects: inout Effects<Mesh>) {
+/// A node's spans and metrics; `SpanType` and `Metric` describe them.
+extension Mesh {
+  public func measure(_ gauges: inout Gauges, at now: Instant) {
+    let nodes = settings.value.topology.nodes
+    gauges.set(
+      .meshConnectivity, to: (nodes - members.deviations.count { $0.status == .dead }) * 1_000_000_000 / nodes)
+    gauges.set(.meshSuspects, to: members.deviations.count { $0.status == .suspect })
+    guard let loop = healing?.loop else { return }
+    gauges.set(.mapekIncidentsOpen, to: loop.incidents.count)
+    let resources: KeyValuePairs<StaticText, Series> = [
+      "cpu": Series(.cpu, id), "memory": Series(.memory, id), "queue": Series(.queue, id),
+    ]
+    for (name, series) in resources {
+      if let reading = loop.monitor.reading(of: series) { gauges.set(.mapekUsage, name, to: reading.value * 1_000) }
+    }
+  }
+
+  // MARK: The control loop
+
+  private var cycleSpan: SpanKey { SpanKey(.cycle, trace.cycles, id.rawValue) }
+  private func span(_ phase: SpanType) -> SpanKey { SpanKey(phase, trace.cycles) }
+
+  /// A regular cycle begins with its timer, and ends when its readings have arrived. The loop also runs if an action
+  /// ends or the members change, which is a cycle if the loop reports something.
+  mutating func traceLoop(after input: Input<Mesh>, at now: Instant, _ effects: inout Effects<Mesh>) {
+    switch input {
+    case .started: break
+    case .timerFired(Self.cycleTimer) where healing!.reports.isEmpty: beginCycle(&effects)
+    case .resources: endCycle(at: now, &effects)
+    default: if !healing!.reports.isEmpty { endCycle(at: now, &effects) }
+    }
+  }
+
+  func traceReadings(at now: Instant, _ effects: inout Effects<Mesh>) {
+    effects.report(
+      .observe(SeriesKey(.mapekCycleDuration, "monitor"), max(.zero, now - trace.cycleDue), exemplar: cycleSpan))
+  }
+
+  private mutating func beginCycle(_ effects: inout Effects<Mesh>) {
+    guard !exchange(&trace.isInCycle, with: true) else { return }
+    effects.report(.start(cycleSpan))
+    effects.report(.start(span(.monitor), parent: .key(cycleSpan)))
+  }
+
+  private static let phases: KeyValuePairs<SpanType, StaticText> = [
+    .monitor: "monitor", .analyze: "analyze", .plan: "plan", .execute: "execute", .knowledge: "knowledge",
+  ]
+
+  private mutating func endCycle(at now: Instant, _ effects: inout Effects<Mesh>) {
+    beginCycle(&effects)
+    for (phase, name) in Self.phases {
+      effects.report(.start(span(phase), parent: .key(cycleSpan)))
+      effects.report(.annotate(span(phase), "mape_k.phase", .text(name)))
+    }
+    var (anomalies, strategies, hasLearned) = (0, 0, false)
+    for report in healing!.reports {
+      traceIncident(report, at: now, &effects)
+      switch report {
+      case .diagnosed: anomalies += 1
+      case .began(_, _, _, let incident):
+        strategies +=
+          healing!.loop.incidents.first { $0.id == incident }.map { RulePlanner.remedies(for: $0.cause).count } ?? 1
+      case .checked, .threshold: hasLearned = true
+      default: break
+      }
+    }
+    let readings = healing!.loop.monitor.readings
+    for reading in readings where reading.series.subject == id {
+      effects.report(.annotate(span(.monitor), reading.series.attribute, .integer(reading.value)))
+    }
+    effects.report(.annotate(cycleSpan, "mape_k.phases", .integer(Int64(Self.phases.count))))
+    effects.report(.annotate(span(.monitor), "mape_k.metrics_count", .integer(Int64(readings.count))))
+    effects.report(.annotate(span(.analyze), "mape_k.anomalies_detected", .integer(Int64(anomalies))))
+    effects.report(.annotate(span(.plan), "mape_k.strategies_considered", .integer(Int64(strategies))))
+    effects.report(.annotate(span(.knowledge), "mape_k.knowledge_updated", .flag(hasLearned)))
+    for (phase, _) in Self.phases { effects.report(.end(span(phase), .ok)) }
+    effects.report(.end(cycleSpan, .ok))
+    (trace.cycles, trace.isInCycle) = (trace.cycles + 1, false)
+  }
+
+  private mutating func traceIncident(_ report: Report, at now: Instant, _ effects: inout Effects<Mesh>) {
     switch report {
     case .diagnosed(let id, let cause, let subject):
-      effects.telemetry.append(
-        .start(
-          key(id), "mape_k.incident", .internal, parent: .root,
-          [Attribute("mape_k.cause", .text("\(cause)")), Attribute("mape_k.subject", UInt64(subject.rawValue) + 1)])
-      )
+      effects.report(.start(id.span))
+      effects.report(.annotate(id.span, "mape_k.cause", .text(cause.label)))
+      effects.report(.annotate(id.span, "mape_k.subject", .host(subject)))
+      effects.report(.link(id.span, to: .key(span(.analyze))))
+      guard cause != .recovered else { return }
+      effects.report(
+        .add(SeriesKey(.mapekAnomalies, cause.label, healing!.loop.mode == .critical ? "critical" : "warning")))
     case .began(let ticket, let remedy, let subject, let id):
-      effects.telemetry.append(
-        .start(
-          key(ticket), name(of: remedy), .internal, parent: .key(key(id)),
-          [
-            Attribute("mape_k.action_type", .text("\(remedy)")),
-            Attribute("mape_k.subject", UInt64(subject.rawValue) + 1),
-          ]))
-    case .ended(let ticket, _, _, let outcome, _):
-      effects.telemetry.append(.end(key(ticket), outcome == .done ? .ok : .error("the action failed")))
-    case .closed(let id, _, _, _): effects.telemetry.append(.end(key(id), .ok))
-    case .withdrawn(let id, _, _): effects.telemetry.append(.end(key(id), .unset))
-    case .contained(let id, _, _, _):
-      effects.telemetry.append(.annotate(key(id), Attribute("mape_k.contained", .flag(true))))
-    case .exhausted(let id):
-      effects.telemetry.append(.annotate(key(id), Attribute("mape_k.exhausted", .flag(true))))
+      let action = SpanKey(remedy.traced.span, UInt64(ticket.rawValue), subject.rawValue)
+      trace.actions[ticket] = now
+      effects.report(.start(action, parent: .key(id.span)))
+      effects.report(.link(span(.execute), to: .key(action)))
+      for span in [action, span(.execute)] {
+        effects.report(.annotate(span, "mape_k.action_type", .text(remedy.traced.label)))
+      }
+    case .ended(let ticket, let remedy, let subject, let outcome, _):
+      guard let since = trace.actions.removeValue(forKey: ticket) else { return }
+      let action = SpanKey(remedy.traced.span, UInt64(ticket.rawValue), subject.rawValue)
+      let status: StaticText = outcome == .done ? "done" : outcome == .failed ? "failed" : "refused"
+      effects.report(.end(action, outcome == .done ? .ok : .error(status)))
+      effects.report(.add(SeriesKey(.mapekActions, remedy.traced.label, status)))
+      effects.report(.observe(SeriesKey(.mapekCycleDuration, "execute"), now - since, exemplar: action))
+    case .contained(let id, let cause, _, let time):
+      effects.report(.annotate(id.span, "mape_k.contained", .flag(true)))
+      traceRecovery(from: id, cause, after: time, &effects)
+    case .closed(let id, let cause, _, let time):
+      effects.report(.end(id.span, .ok))
+      traceRecovery(from: id, cause, after: time, &effects)
+    case .withdrawn(let id, _, _): effects.report(.end(id.span, .unset))
+    case .exhausted(let id): effects.report(.annotate(id.span, "mape_k.exhausted", .flag(true)))
     case .observed, .checked, .escalated, .changedMode, .threshold: break
     }
   }
 
-  private static func name(of remedy: Remedy) -> StaticText {
-    switch remedy {
-    case .restart: "network.adaptation.restart"
-    case .reroute: "network.adaptation.reroute"
-    case .throttle: "network.adaptation.throttle"
-    case .failover: "network.adaptation.failover"
-    case .quarantine: "network.adaptation.quarantine"
-    case .release: "network.adaptation.release"
+  /// An incident that is first contained and later closed counts once.
+  private mutating func traceRecovery(
+    from id: Incident.ID, _ cause: Cause, after time: Nanoseconds, _ effects: inout Effects<Mesh>
+  ) {
+    guard cause != .recovered, trace.recovered.insert(id).inserted else { return }
+    effects.report(.observe(SeriesKey(.timeToRecover, cause.label), time, exemplar: id.span))
+  }
+}
+
+extension Incident.ID {
+  fileprivate var span: SpanKey { SpanKey(.incident, UInt64(rawValue)) }
+}
+
+extension Cause {
+  private static let labels = allCases.map {
+    StaticText(keeping: $0.summary.split(separator: " ").joined(separator: "_"))
+  }
+  fileprivate var label: StaticText { Self.labels[Int(rawValue)] }
+}
+
+extension Remedy {
+  fileprivate var traced: (span: SpanType, label: StaticText) {
+    switch self {
+    case .restart: (.restart, "restart")
+    case .reroute: (.reroute, "reroute")
+    case .throttle: (.throttle, "throttle")
+    case .failover: (.failover, "failover")
+    case .quarantine: (.quarantine, "quarantine")
+    case .release: (.release, "release")
+    }
+  }
+}
+
+extension Series {
+  fileprivate var attribute: StaticText {
+    switch metric {
+    case .cpu: "mape_k.cpu_ppm"
+    case .ownCPU: "mape_k.own_cpu_ppm"
+    case .memory: "mape_k.memory_ppm"
+    case .queue: "mape_k.queue_ppm"
+    case .latency: "mape_k.latency_ns"
+    case .loss: "mape_k.loss_ppm"
+    case .liveness: "mape_k.liveness"
+    case .service: "mape_k.service_ppm"
     }
   }
 }

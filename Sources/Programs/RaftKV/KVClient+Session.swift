@@ -41,7 +41,7 @@ extension KVClient {
     wish.call.ask(at: context.monotonic, wishing)
     session.wish = wish
     let span = SpanKey.wish(wish.request, wish.call.attempt)
-    begin(span, "client.open_session", wish.call.attempt, at: leader, of: wish.request, context, &effects)
+    begin(span, at: leader, context, &effects)
     effects.send(.openSession(SessionRequest(wish: wish.request)), to: Endpoint(leader), under: span)
     schedule(wish.call.due, context, &effects)
   }

@@ -13,7 +13,6 @@ package struct KVClient: Sendable {
   struct Open: Sendable {
     let request: RequestID
     let operation: KVOperation
-    let since: Instant
     /// The server to which the last attempt was sent.
     var server: NodeID
     var call: Call
@@ -83,14 +82,8 @@ extension KVClient {
     let now = context.monotonic
     open.append(
       Open(
-        request: request, operation: operation, since: now, server: leader,
+        request: request, operation: operation, server: leader,
         call: Call(deadline: now + settings.timeout)))
-    if context.telemetry {
-      effects.telemetry.append(
-        .start(
-          .operation(request), operation.spanName, .client, parent: .root,
-          [Attribute("operation.number", request.rawValue)]))
-    }
     ask(open.count - 1, context, &effects)
     schedule(min(open[open.count - 1].call.deadline, open[open.count - 1].call.due), context, &effects)
   }
@@ -104,7 +97,7 @@ extension KVClient {
     let isKnown = !open[position].call.isUncertain || open[position].session == session.id
     guard !needsSession || isKnown || policy.repeats == .always else {
       open[position].call.end()
-      return finish(position, KVOutcome(.unknown), context, &effects)
+      return finish(position, KVOutcome(.unknown), &effects)
     }
     if needsSession, session.id == 0 {
       open[position].call.wait()
@@ -117,7 +110,7 @@ extension KVClient {
     open[position].session = needsSession ? session.id : 0
     open[position].call.ask(at: context.monotonic, policy)
     let attempt = open[position].call.attempt
-    begin(.attempt(number, attempt), "client.attempt", attempt, at: server, of: number, context, &effects)
+    begin(.attempt(number, attempt), at: server, context, &effects)
     let request = KVRequest(
       request: number, attempt: attempt, session: needsSession ? session.id : 0,
       oldestOpen: open[0].request, seen: seen, operation: open[position].operation)
@@ -137,12 +130,12 @@ extension KVClient {
       endTry(position, nil, context, &effects)
       if open[position].operation.read?.needsLeader ?? true { leader = server }
       if suspect == server { suspect = nil }
-      finish(position, outcome, context, &effects)
+      finish(position, outcome, &effects)
     case .outcome(let outcome):
       guard isPresent else { return }
       if policy.deliversOnce, !open[position].call.isUncertain {
         endTry(position, .refused, context, &effects)
-        finish(position, outcome, context, &effects)
+        finish(position, outcome, &effects)
       } else {
         fail(position, .refused, &context, &effects)
       }
@@ -193,7 +186,7 @@ extension KVClient {
       schedule(open[position].call.due, context, &effects)
     case .giveUp:
       let isRefused = !open[position].call.isUncertain && !failure.isUncertain(policy)
-      finish(position, KVOutcome(isRefused ? .refused : .unknown), context, &effects)
+      finish(position, KVOutcome(isRefused ? .refused : .unknown), &effects)
     }
   }
 
@@ -213,7 +206,7 @@ extension KVClient {
     while let first = open.first, first.call.deadline <= now {
       let isRefused = !first.call.isUncertain && first.call.phase != .asked
       if first.call.phase == .asked { endTry(0, .timedOut, context, &effects) }
-      finish(0, KVOutcome(isRefused ? .refused : .unknown), context, &effects)
+      finish(0, KVOutcome(isRefused ? .refused : .unknown), &effects)
     }
     forEachOpen { client, position in
       guard client.open[position].call.due <= now else { return }
@@ -229,12 +222,9 @@ extension KVClient {
     if let wish = session.wish { schedule(wish.call.due, context, &effects) }
   }
 
-  private mutating func finish(
-    _ position: Int, _ outcome: KVOutcome, _ context: StepContext, _ effects: inout Effects<RaftKV>
-  ) {
+  private mutating func finish(_ position: Int, _ outcome: KVOutcome, _ effects: inout Effects<RaftKV>) {
     let each = open.remove(at: position)
     effects.append(.reply(each.request, outcome))
-    if context.telemetry { tell(outcome, of: each, at: context.monotonic, &effects) }
   }
 
   /// Visits the open operations in order. `act` may finish an operation and so remove it.

@@ -2,6 +2,7 @@ import KeyValue
 import Node
 import Primitives
 import Raft
+import Telemetry
 
 /// Reads that need no entry in the log.
 extension KVServer {
@@ -11,6 +12,7 @@ extension KVServer {
   ) {
     let read = KVReads.Read(
       client: client, request: request.request, attempt: request.attempt, key: request.operation.key)
+    if trace.isTraced { effects.report(.start(read.span, parent: .incoming)) }
     switch mode {
     case .stale: return answer(read, &effects)
     case .session:
@@ -43,11 +45,16 @@ extension KVServer {
   private func answer(_ read: KVReads.Read, _ effects: inout Effects<RaftKV>) {
     let outcome = KVOutcome(.value(store[read.key]), index: applied)
     answer(read.request, read.attempt, .outcome(outcome), to: read.client, &effects)
+    guard trace.isTraced else { return }
+    effects.report(.annotate(read.span, "raft.term", .integer(Int64(clamping: raft.state.term))))
+    effects.report(.annotate(read.span, "raft.applied_index", .integer(Int64(clamping: applied))))
+    effects.report(.end(read.span, .ok))
   }
 
   private func refuse(_ read: KVReads.Read, overloaded: Bool, _ effects: inout Effects<RaftKV>) {
     let reply: KVResponse.Answer = overloaded ? .outcome(KVOutcome(.overloaded)) : .refused(leader: raft.leader)
     answer(read.request, read.attempt, reply, to: read.client, &effects)
+    if trace.isTraced { effects.report(.end(read.span, .error(overloaded ? "overloaded" : "not the leader"))) }
   }
 }
 
@@ -58,6 +65,8 @@ struct KVReads: Sendable {
     let request: RequestID
     let attempt: UInt32
     let key: KVKey
+
+    var span: SpanKey { SpanKey(.read, request.rawValue, attempt) }
   }
 
   /// In order of their tickets.

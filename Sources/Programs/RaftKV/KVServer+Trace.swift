@@ -1,204 +1,262 @@
+import KeyValue
 import Node
 import Primitives
 import Raft
 import Telemetry
 
-/// A server's spans and metrics. They do not influence what the server does, and nothing changes here while telemetry
-/// is off.
-///
-/// The trace of an operation begins with the client's span. Its child is the leader's `raft.propose`, from the request
-/// to the commit. This has as children a `raft.replicate` for each follower, with the follower's `raft.append` from the
-/// message to the durable write, and the leader's `raft.apply`. An election is a separate trace: `raft.election` from
-/// the candidacy to its end, and a `raft.vote` on each server that was asked.
+/// What a server remembers for its spans and metrics. It does not influence what the server does.
 struct KVServerTrace: Sendable {
-  private let servers: Int
-  /// For each server: the last entry for which a `raft.replicate` span was started, and the last one whose span has
-  /// ended. Empty if this server has never been the leader.
-  private var replicated: [(sent: LogIndex, ended: LogIndex)] = []
-  /// The span of the message that this step handles. It ends when the step's write is durable, or with the step if
-  /// nothing was written.
-  private var answering: SpanKey?
-  private var writing: [(token: WriteToken, span: SpanKey)] = []
-  private var answers: UInt64 = 0
-  private var election: SpanKey?
-  private var shown = Shown()
-
-  /// The gauges as they were last reported.
-  private struct Shown: Hashable {
-    var term: Term = 0
-    var commit: LogIndex = 0
-    var followers = 0
+  /// What a leader knows about its traffic with another server.
+  fileprivate struct Peer {
+    /// The last entry for which a span was started, and the entries whose spans have not ended.
+    var sent: LogIndex = 0
+    var open = Outbox<LogIndex>()
+    var snapshot: SpanKey?
+    var lastSnapshot: LogIndex = 0
+    /// The last round that was sent, and the one whose round trip is being measured.
+    var round: UInt64 = 0
+    var probe: (round: UInt64, at: Instant)?
   }
 
-  init(servers: Int) { self.servers = servers }
+  /// `telemetry`, `measures` and `isTraced` of this step's context.
+  var isOn = false, measures = false, isTraced = false
+  /// By server; empty unless this server is the leader.
+  fileprivate var peers: [Peer] = []
+  /// The span of the message that this step handles. It ends when the reply leaves, which may wait for a write.
+  fileprivate var answering: SpanKey?
+  fileprivate var writing: [(token: WriteToken, span: SpanKey)] = []
+  fileprivate var answers: UInt64 = 0
+  fileprivate var election, snapshot, change, transfer: SpanKey?
+  /// The leader that the server knew after its last step, and the time of that step.
+  fileprivate var last: (leader: NodeID?, at: Instant)?
 
-  // MARK: The leader
+  /// Whether the step has anything to report besides spans that begin a trace.
+  var isBusy: Bool { measures || isTraced }
+}
 
-  mutating func proposed(
-    _ index: LogIndex, term: Term, _ context: StepContext, _ effects: inout Effects<RaftKV>
-  ) {
-    guard context.telemetry else { return }
-    effects.telemetry.append(
-      .start(
-        .proposal(index, term: term), "raft.propose", .server, parent: .incoming,
-        [Attribute("raft.index", index), Attribute("raft.term", term)]))
-  }
+/// A server's spans and metrics; `SpanType` and `Metric` describe them. The methods are only called if `trace.isOn`.
+extension KVServer {
+  // MARK: Messages
 
-  /// The span under which a message is sent. Starts a span for each entry that this member has not been sent before.
-  mutating func sending(
-    _ message: Message, to member: NodeID, by raft: Raft, _ context: StepContext, _ effects: inout Effects<RaftKV>
+  /// Returns the span under which a message is sent.
+  mutating func traceSending(
+    _ message: Message, to member: NodeID, after write: WriteNumber?, at now: Instant,
+    _ effects: inout Effects<RaftKV>
   ) -> SpanKey? {
-    guard context.telemetry else { return nil }
     switch message {
-    case .requestVote: return election
-    case .appendEntries(let append) where !append.entries.isEmpty:
-      let last = append.previousIndex + LogIndex(append.entries.count)
-      var index = max(replicated[member.index].sent, append.previousIndex)
-      while index < last {
-        index += 1
-        let entry = append.entries[Int(index - append.previousIndex) - 1]
-        // Entries of earlier terms, no-ops and configurations belong to no client operation that this leader traces.
-        guard entry.term == raft.term, !entry.isNoop, !entry.isConfiguration else { continue }
-        effects.telemetry.append(
-          .start(
-            .replication(index, to: member), "raft.replicate", .client,
-            parent: .key(.proposal(index, term: entry.term)),
-            [Attribute("raft.peer", UInt64(member.rawValue) + 1), Attribute("raft.index", index)]))
+    case .requestVote: return trace.election
+    case .voteReply, .appendReply, .snapshotReply:
+      guard let span = trace.answering else { return nil }
+      if case .voteReply(let reply) = message {
+        effects.report(.annotate(span, "raft.granted", .flag(reply.granted)))
       }
-      replicated[member.index].sent = max(replicated[member.index].sent, last)
-      return append.entries.last.map { $0.isNoop || $0.isConfiguration || $0.term != raft.term } == true
-        ? nil : .replication(last, to: member)
+      guard let write else { return nil }
+      trace.writing.append((WriteToken(write), span))
+      trace.answering = nil
+      return nil
+    case .timeoutNow: return trace.transfer
+    case .installSnapshot(let piece) where !trace.peers.isEmpty:
+      let span = SpanKey(.sendSnapshot, piece.name.lastIndex, member.rawValue)
+      guard exchange(&trace.peers[member.index].lastSnapshot, with: span.number) != span.number else { return span }
+      effects.end(&trace.peers[member.index].snapshot, .error("superseded"))
+      effects.start(span, as: &trace.peers[member.index].snapshot)
+      effects.report(.annotate(span, "raft.snapshot.size", .integer(Int64(clamping: piece.name.size))))
+      return span
+    case .appendEntries(let append) where !trace.peers.isEmpty:
+      if trace.measures, exchange(&trace.peers[member.index].round, with: append.round) != append.round,
+        trace.peers[member.index].probe == nil
+      {
+        trace.peers[member.index].probe = (append.round, now)
+      }
+      return append.entries.isEmpty || !trace.isTraced ? nil : traceReplication(append, to: member, &effects)
     default: return nil
     }
   }
 
-  private mutating func acknowledged(_ index: LogIndex, by member: NodeID, _ effects: inout Effects<RaftKV>) {
-    let upTo = min(index, replicated[member.index].sent)
-    while replicated[member.index].ended < upTo {
-      replicated[member.index].ended += 1
-      effects.telemetry.append(.end(.replication(replicated[member.index].ended, to: member), .ok))
+  /// Starts a span for each entry that this member has not been sent before, and returns that of the last entry.
+  private mutating func traceReplication(
+    _ append: AppendEntries, to member: NodeID, _ effects: inout Effects<RaftKV>
+  ) -> SpanKey {
+    let last = SpanKey(.replicate, append.previousIndex + LogIndex(append.entries.count), member.rawValue)
+    let sent = max(trace.peers[member.index].sent, append.previousIndex)
+    for index in stride(from: sent + 1, through: last.number, by: 1) {
+      trace.peers[member.index].open.append(index)
+      let span = SpanKey(.replicate, index, member.rawValue)
+      let isChange = trace.change != nil && append.entries[Int(index - append.previousIndex) - 1].isConfiguration
+      effects.report(
+        .start(span, parent: .key(isChange ? SpanKey(.membershipChange) : .proposal(index, term: append.term))))
     }
+    for index in stride(from: sent + 1, to: last.number, by: 1) {
+      effects.report(.link(SpanKey(.replicate, index, member.rawValue), to: .key(last)))
+    }
+    trace.peers[member.index].sent = max(sent, last.number)
+    return last
   }
 
-  /// The entry that a client waited for was committed and applied, or another entry was committed in its place.
-  func answered(
-    _ span: SpanKey, own: Bool, after duration: Nanoseconds, _ context: StepContext,
-    _ effects: inout Effects<RaftKV>
+  mutating func traceReceiving(
+    _ message: Message, from sender: NodeID, at now: Instant, _ effects: inout Effects<RaftKV>
   ) {
-    guard context.telemetry else { return }
-    guard own else {
-      effects.telemetry.append(.end(span, .error("superseded")))
-      return
-    }
-    effects.telemetry.append(.start(.application(span.number), "raft.apply", .internal, parent: .key(span), []))
-    effects.telemetry.append(.end(.application(span.number), .ok))
-    effects.telemetry.append(.end(span, .ok))
-    effects.telemetry.append(.observe(.raftReplicationDuration, duration))
-  }
-
-  // MARK: Elections
-
-  mutating func campaigning(term: Term, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
-    guard context.telemetry else { return }
-    if let election { effects.telemetry.append(.end(election, .error("timed out"))) }
-    let span = SpanKey.election(term)
-    election = span
-    effects.telemetry.append(
-      .start(span, "raft.election", .internal, parent: .root, [Attribute("raft.term", term)]))
-    effects.telemetry.append(.add(.raftElections, 1))
-  }
-
-  mutating func elected(by raft: Raft, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
-    guard context.telemetry else { return }
-    if let election { effects.telemetry.append(.end(election, .ok)) }
-    election = nil
-    // Entries that are in the log already belong to no operation that this leader traces.
-    replicated = Array(repeating: (raft.log.lastIndex, raft.log.lastIndex), count: servers)
-    effects.telemetry.append(.add(.raftLeaderChanges, 1))
-  }
-
-  mutating func steppedDown(from role: Role, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
-    guard context.telemetry else { return }
-    if let election { effects.telemetry.append(.end(election, .error("lost"))) }
-    election = nil
-    guard role == .leader else { return }
-    for member in replicated.indices {
-      while replicated[member].ended < replicated[member].sent {
-        replicated[member].ended += 1
-        let span = SpanKey.replication(replicated[member].ended, to: NodeID(UInt32(member)))
-        effects.telemetry.append(.end(span, .error("stepped down")))
-      }
-    }
-  }
-
-  // MARK: Received messages
-
-  mutating func received(
-    _ message: Message, from sender: NodeID, by raft: Raft, _ context: StepContext,
-    _ effects: inout Effects<RaftKV>
-  ) {
-    guard context.telemetry else { return }
     switch message {
     case .appendReply(let reply):
-      guard raft.role == .leader, reply.term == raft.term, case .matched(let index) = reply.result else { return }
-      acknowledged(index, by: sender, &effects)
+      guard sender.index < trace.peers.count, reply.term == raft.state.term else { return }
+      if let probe = trace.peers[sender.index].probe, reply.round >= probe.round {
+        trace.peers[sender.index].probe = nil
+        if reply.round == probe.round {
+          effects.report(.observe(SeriesKey(.raftPeerRoundTrip, peer: sender), now - probe.at))
+        }
+      }
+      if case .matched(let index) = reply.result { endReplication(upTo: index, to: sender, .ok, &effects) }
     case .appendEntries(let append) where !append.entries.isEmpty:
-      begin("raft.append", [Attribute("raft.entries", UInt64(append.entries.count))], &effects)
+      beginAnswer(.append, append.entries.count, &effects)
     case .requestVote(let request):
-      begin("raft.vote", [Attribute("raft.term", request.term)], &effects)
+      beginAnswer(.vote, request.term, &effects)
+      guard let span = trace.answering else { return }
+      effects.report(.annotate(span, "raft.granted", .flag(false)))
+      effects.report(.annotate(span, "raft.last_index", .integer(Int64(clamping: raft.log.lastIndex))))
+    case .installSnapshot(let piece): beginAnswer(.receiveSnapshot, piece.piece.count, &effects)
     default: return
     }
   }
 
-  private mutating func begin(_ name: StaticText, _ attributes: [Attribute], _ effects: inout Effects<RaftKV>) {
-    answers += 1
-    let span = SpanKey.answer(answers)
-    answering = span
-    effects.telemetry.append(.start(span, name, .server, parent: .incoming, attributes))
-  }
-
-  mutating func syncing(_ token: WriteToken) {
-    guard let answering else { return }
-    writing.append((token, answering))
-    self.answering = nil
-  }
-
-  mutating func completed(_ token: WriteToken, _ effects: inout Effects<RaftKV>) {
-    while let first = writing.first, first.token <= token {
-      effects.telemetry.append(.end(first.span, .ok))
-      writing.removeFirst()
+  private mutating func endReplication(
+    upTo index: LogIndex, to member: NodeID, _ status: SpanStatus, _ effects: inout Effects<RaftKV>
+  ) {
+    while let first = trace.peers[member.index].open.withElements({ $0.first }), first <= index {
+      effects.report(.end(SpanKey(.replicate, first, member.rawValue), status))
+      _ = trace.peers[member.index].open.popFirst()
     }
+    if let snapshot = trace.peers[member.index].snapshot, snapshot.number <= index {
+      effects.end(&trace.peers[member.index].snapshot, status)
+    }
+  }
+
+  private mutating func beginAnswer(
+    _ type: SpanType, _ detail: some BinaryInteger, _ effects: inout Effects<RaftKV>
+  ) {
+    trace.answers += 1
+    guard trace.isTraced else { return }
+    effects.start(SpanKey(type, trace.answers, UInt32(clamping: detail)), parent: .incoming, as: &trace.answering)
+  }
+
+  mutating func traceCompletion(of token: WriteToken, _ effects: inout Effects<RaftKV>) {
+    while let first = trace.writing.first, first.token <= token {
+      effects.report(.end(first.span, .ok))
+      trace.writing.removeFirst()
+    }
+  }
+
+  // MARK: Roles
+
+  mutating func traceCampaign(_ type: SpanType, _ effects: inout Effects<RaftKV>) {
+    effects.end(&trace.election, trace.election?.type == .preVote && type == .election ? .ok : .error("timed out"))
+    let span = SpanKey(type, raft.state.term)
+    effects.start(span, as: &trace.election)
+    guard type == .election else { return }
+    effects.report(.link(span, to: .incoming))
+    effects.report(.add(SeriesKey(.raftElections)))
+  }
+
+  mutating func traceVictory(_ effects: inout Effects<RaftKV>) {
+    effects.end(&trace.election, .ok)
+    trace.peers = Array(repeating: .init(), count: settings.servers)
+    effects.report(.add(SeriesKey(.raftLeaderChanges)))
+  }
+
+  mutating func traceSteppingDown(_ effects: inout Effects<RaftKV>) {
+    effects.end(&trace.election, .error("lost"))
+    effects.end(&trace.transfer, .ok)
+    effects.end(&trace.change, raft.isMembershipSettled ? .ok : .error("stepped down"))
+    for member in trace.peers.indices {
+      endReplication(upTo: .max, to: NodeID(UInt32(member)), .error("stepped down"), &effects)
+    }
+    trace.peers = []
+  }
+
+  // MARK: Commands and snapshots
+
+  /// A command has begun.
+  mutating func traceCommand(_ command: AdminCommand, _ effects: inout Effects<RaftKV>) {
+    switch command {
+    case .membership:
+      effects.end(&trace.change, .ok)
+      effects.start(SpanKey(.membershipChange), as: &trace.change)
+      trace.isTraced = true
+    case .abandon: effects.end(&trace.change, .error("abandoned"))
+    case .transferLeadership:
+      guard let successor = raft.referral, successor != raft.id else { return }
+      effects.start(SpanKey(.leadershipTransfer, 0, successor.rawValue), as: &trace.transfer)
+    }
+  }
+
+  mutating func traceSnapshot(_ snapshot: Snapshot, _ effects: inout Effects<RaftKV>) {
+    let span = SpanKey(.saveSnapshot, snapshot.lastIndex)
+    effects.end(&trace.snapshot, .ok)
+    effects.start(span, as: &trace.snapshot)
+    effects.report(.annotate(span, "raft.snapshot.size", .integer(Int64(snapshot.content.count))))
+    effects.report(.add(SeriesKey(.raftSnapshots, "taken")))
   }
 
   // MARK: Every step
 
-  mutating func endStep(_ raft: Raft, at now: Instant, _ effects: inout Effects<RaftKV>) {
-    if let answering { effects.telemetry.append(.end(answering, .ok)) }
-    answering = nil
-    let now = Shown(
-      term: raft.term, commit: raft.commit,
-      followers: raft.followers(at: now))
-    guard now != shown else { return }
-    if now.term != shown.term { effects.telemetry.append(.set(.raftTerm, Int64(now.term))) }
-    if now.commit != shown.commit { effects.telemetry.append(.set(.raftCommitIndex, Int64(now.commit))) }
-    if now.followers != shown.followers { effects.telemetry.append(.set(.raftFollowers, Int64(now.followers))) }
-    shown = now
+  mutating func traceEndOfStep(at now: Instant, _ effects: inout Effects<RaftKV>) {
+    effects.end(&trace.answering, .ok)
+    if let span = trace.snapshot, raft.snapshot?.lastIndex ?? 0 >= span.number { effects.end(&trace.snapshot, .ok) }
+    if trace.change != nil, raft.isMembershipSettled { effects.end(&trace.change, .ok) }
+    if trace.transfer != nil, raft.referral == raft.id { effects.end(&trace.transfer, .error("timed out")) }
+    if let last = trace.last, last.leader == nil {
+      effects.report(.add(SeriesKey(.raftLeaderless), (now - last.at).count))
+    }
+    if raft.leader != nil, raft.leader != trace.last?.leader { effects.report(.add(SeriesKey(.raftLeadersSeen))) }
+    guard exchange(&trace.last, with: (raft.leader, now)) == nil else { return }
+    // The counters of failures exist from the start, so that a rule finds them in a run without failures.
+    effects.report(.add(SeriesKey(.raftProposalsFailed, "no_leader"), 0))
+    let next = NodeID(UInt32((raft.id.index + 1) % settings.servers))
+    if next != raft.id { effects.report(.add(SeriesKey(.raftPeerFailures, peer: next), 0)) }
+  }
+}
+
+extension RaftKV {
+  public func measure(_ gauges: inout Gauges, at now: Instant) {
+    guard let server else { return }
+    let raft = server.raft
+    gauges.set(.raftTerm, to: raft.term)
+    gauges.set(.raftIsMember, to: raft.configuration.members.contains(raft.id) ? 1 : 0)
+    gauges.set(.raftHasLeader, to: raft.leader == nil ? 0 : 1)
+    gauges.set(.raftFollowers, to: raft.followers(at: now))
+    gauges.set(.raftCommitIndex, to: raft.commit)
+    gauges.set(.raftLastIndex, to: raft.log.lastIndex)
+    // Steps count the time up to the last of them.
+    if let last = server.trace.last, last.leader == nil {
+      gauges.set(.raftLeaderless, to: max(0, (now - last.at).count))
+    }
+    gauges.set(.raftProposalsPending, to: server.waiting.count)
+    gauges.set(.storeSize, to: server.store.size)
+    gauges.set(.storeLimit, to: raft.rules.limits.snapshotBytes)
+  }
+}
+
+extension Effects<RaftKV> {
+  fileprivate mutating func start(_ span: SpanKey, parent: SpanReference? = nil, as open: inout SpanKey?) {
+    open = span
+    report(.start(span, parent: parent))
+  }
+
+  fileprivate mutating func end(_ open: inout SpanKey?, _ status: SpanStatus) {
+    if let span = open.take() { report(.end(span, status)) }
+  }
+
+  /// The entry that a client waited for was committed and applied, or another entry was committed in its place.
+  mutating func endProposal(_ span: SpanKey, isCommitted: Bool, after duration: Nanoseconds) {
+    report(.end(span, isCommitted ? .ok : .error("superseded")))
+    guard isCommitted else { return report(.add(SeriesKey(.raftProposalsFailed, "superseded"))) }
+    report(.start(SpanKey(.apply, span.number), parent: .key(span)))
+    report(.end(SpanKey(.apply, span.number), .ok))
+    report(.observe(SeriesKey(.raftReplicationDuration), duration, exemplar: span))
   }
 }
 
 extension SpanKey {
   static func proposal(_ index: LogIndex, term: Term) -> SpanKey {
-    SpanKey(subject: 1, number: index, detail: UInt32(truncatingIfNeeded: term))
+    SpanKey(.propose, index, UInt32(clamping: term))
   }
-
-  static func replication(_ index: LogIndex, to member: NodeID) -> SpanKey {
-    SpanKey(subject: 2, number: index, detail: member.rawValue)
-  }
-
-  static func election(_ term: Term) -> SpanKey { SpanKey(subject: 3, number: term) }
-
-  /// A follower's work for one message.
-  static func answer(_ number: UInt64) -> SpanKey { SpanKey(subject: 4, number: number) }
-
-  static func application(_ index: LogIndex) -> SpanKey { SpanKey(subject: 5, number: index) }
 }

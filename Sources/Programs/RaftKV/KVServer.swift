@@ -24,7 +24,7 @@ package struct KVServer: Sendable {
   private var commands: [AdminCommand] = []
   var waiting = KVWaiting()
   var reads = KVReads()
-  var trace: KVServerTrace
+  var trace = KVServerTrace()
   /// The number of lease reads that arrived while this server was the leader without a lease.
   var lapsedLeases: UInt64 = 0
 
@@ -35,12 +35,12 @@ package struct KVServer: Sendable {
     self.settings = settings
     raft = Raft(id: id, members: settings.voters.contains(id) ? settings.voters : [], rules: settings.rules)
     store = KVStore(sessions: settings.sessions)
-    trace = KVServerTrace(servers: settings.servers)
     versions = WireVersions(own: settings.wireVersion, members: settings.servers)
   }
 
   mutating func step(_ input: Input<RaftKV>, context: inout StepContext, effects: inout Effects<RaftKV>) {
     let now = context.monotonic
+    (trace.isOn, trace.measures, trace.isTraced) = (context.telemetry, context.measures, context.isTraced)
     switch input {
     case .started(let recovered):
       guard recover(recovered) else {
@@ -55,7 +55,7 @@ package struct KVServer: Sendable {
         effects.send(.versionRefused(versions.refusal), to: sender)
         return
       }
-      if context.telemetry { trace.received(message, from: sender.host, by: raft, context, &effects) }
+      if trace.isBusy { traceReceiving(message, from: sender.host, at: now, &effects) }
       raft.receive(message, from: sender.host, at: now, &host.actions)
     case .message(.request(let request), let client): take(request, from: client, context, &effects)
     case .message(.openSession(let request), let client): open(request, for: client, context, &effects)
@@ -63,26 +63,31 @@ package struct KVServer: Sendable {
       // Only the first refusal is handled: the peer also refuses all other messages that were sent before this one
       // arrived.
       if versions.learns(header, from: sender.host) { raft.versionRefused(by: sender.host, &host.actions) }
-    case .undelivered(.raft, let peer): raft.connectionLost(to: peer.host)
+    case .undelivered(.raft, let peer): connectionLost(to: peer.host, &effects)
     case .connectionClosed(let peer):
       versions.forget(peer.host)
-      raft.connectionLost(to: peer.host)
+      connectionLost(to: peer.host, &effects)
     case .admin(let command): if let command = command as? AdminCommand { take(command) }
     case .message(.response, _), .message(.sessionOpened, _), .request, .workDone, .resources, .undelivered: break
     case .timerFired(let timer): host.timerFired(timer, &raft, at: now, &effects)
     case .writeCompleted(let token):
       raft.writeCompleted(token.rawValue, at: now, &host.actions)
-      trace.completed(token, &effects)
+      if trace.isTraced { traceCompletion(of: token, &effects) }
     case .writeFailed:
       // The server restarts with what its disk really contains.
       effects.append(.exit("write failed"))
       return
     }
-    if !commands.isEmpty { obey(at: now) }
+    if !commands.isEmpty { obey(at: now, &effects) }
     while let action = host.next(&raft, &context, &effects, record: { $0 }) {
       carryOut(consume action, &context, &effects)
     }
-    if context.telemetry { trace.endStep(raft, at: now, &effects) }
+    if trace.isBusy { traceEndOfStep(at: now, &effects) }
+  }
+
+  private mutating func connectionLost(to peer: NodeID, _ effects: inout Effects<RaftKV>) {
+    raft.connectionLost(to: peer)
+    if trace.isOn, peer.index < settings.servers { effects.report(.add(SeriesKey(.raftPeerFailures, peer: peer))) }
   }
 
   /// - Returns: false if the disk holds an intact snapshot from which no store can be restored.
@@ -117,10 +122,12 @@ package struct KVServer: Sendable {
         KVWaiting.Client(
           index: index, term: raft.term, client: client, request: request.request, attempt: request.attempt,
           since: context.monotonic))
-      trace.proposed(index, term: raft.term, context, &effects)
+      if trace.isTraced { effects.report(.start(.proposal(index, term: raft.state.term), parent: .incoming)) }
     case .notLeader:
+      if trace.isOn, raft.leader == nil { effects.report(.add(SeriesKey(.raftProposalsFailed, "no_leader"))) }
       answer(request.request, request.attempt, .refused(leader: raft.referral), to: client, &effects)
     case .overloaded:
+      if trace.isOn { effects.report(.add(SeriesKey(.raftProposalsFailed, "overloaded"))) }
       answer(request.request, request.attempt, .outcome(KVOutcome(.overloaded)), to: client, &effects)
     }
   }
@@ -137,24 +144,24 @@ package struct KVServer: Sendable {
       KVWaiting.Client(
         index: index, term: raft.term, client: client, request: request.wish, attempt: nil,
         since: context.monotonic))
-    trace.proposed(index, term: raft.term, context, &effects)
+    if trace.isTraced { effects.report(.start(.proposal(index, term: raft.state.term), parent: .incoming)) }
   }
 
   func answer(
     _ request: RequestID, _ attempt: UInt32, _ answer: KVResponse.Answer, to client: Endpoint,
-    under span: SpanKey? = nil, _ effects: inout Effects<RaftKV>
+    _ effects: inout Effects<RaftKV>
   ) {
     effects.send(
-      .response(KVResponse(request: request, attempt: attempt, answer: answer)), to: client, under: span)
+      .response(KVResponse(request: request, attempt: attempt, answer: answer)), to: client)
   }
 
   private func answer(
-    _ wish: RequestID, session: LogIndex, to client: Endpoint, under span: SpanKey? = nil,
+    _ wish: RequestID, session: LogIndex, to client: Endpoint,
     _ effects: inout Effects<RaftKV>
   ) {
     let leader = raft.referral == raft.id ? nil : raft.referral
     effects.send(
-      .sessionOpened(SessionAnswer(wish: wish, session: session, leader: leader)), to: client, under: span)
+      .sessionOpened(SessionAnswer(wish: wish, session: session, leader: leader)), to: client)
   }
 
   /// Applies the committed entries up to `last`, and answers the clients that waited for them.
@@ -168,16 +175,17 @@ package struct KVServer: Sendable {
       while let client = waiting.next(at: applied) {
         // The entry of another leader may be committed at the index for which this client waits.
         let own = client.term == entry.term
-        let span = SpanKey.proposal(applied, term: client.term)
-        tell(client, own ? outcome : nil, under: span, &effects)
-        trace.answered(span, own: own, after: context.monotonic - client.since, context, &effects)
+        tell(client, own ? outcome : nil, &effects)
+        guard trace.isBusy else { continue }
+        effects.endProposal(
+          .proposal(applied, term: client.term), isCommitted: own, after: context.monotonic - client.since)
       }
     }
     waiting.forgetAnswered()
     answerReads(&effects)
     // The log has reached the end of the snapshot, which is no longer needed.
     if let restored, restored.name.lastIndex <= applied { self.restored = nil }
-    takeSnapshot()
+    takeSnapshot(&effects)
   }
 
   // MARK: Commands
@@ -202,7 +210,7 @@ package struct KVServer: Sendable {
   }
 
   /// Carries out the commands in order, each as soon as it can begin. A server that is no longer the leader drops them.
-  private mutating func obey(at now: Instant) {
+  private mutating func obey(at now: Instant, _ effects: inout Effects<RaftKV>) {
     guard raft.role == .leader else { return commands.removeAll() }
     while let command = commands.first {
       do {
@@ -215,6 +223,7 @@ package struct KVServer: Sendable {
         case .transferLeadership(let to):
           try raft.transferLeadership(to: to.count == 1 ? to[0] : nil, at: now, &host.actions)
         }
+        if trace.isOn { traceCommand(command, &effects) }
       } catch let refusal as MembershipRefusal where refusal == .tooEarly || refusal == .underWay {
         // The command can only begin later, and is tried again then.
         return
@@ -236,7 +245,7 @@ package struct KVServer: Sendable {
 
   // MARK: Snapshots
 
-  private mutating func takeSnapshot() {
+  private mutating func takeSnapshot(_ effects: inout Effects<RaftKV>) {
     guard let settings = settings.snapshots, snapshotTrigger.isDue(applied: applied, settings), raft.maySaveSnapshot
     else { return }
     let snapshot = Snapshot(
@@ -245,7 +254,9 @@ package struct KVServer: Sendable {
     // A snapshot above the size limit could not be read back. A long log is better than that.
     let size = UInt64(snapshot.content.count) + KVSnapshot.bytesSaved(in: snapshot)
     guard size <= UInt64(self.settings.rules.limits.snapshotBytes) else { return snapshotTrigger.taken(snapshot) }
-    if raft.saveSnapshot(snapshot, &host.actions) { snapshotTrigger.taken(snapshot) }
+    guard raft.saveSnapshot(snapshot, &host.actions) else { return }
+    snapshotTrigger.taken(snapshot)
+    if trace.isOn { traceSnapshot(snapshot, &effects) }
   }
 
   /// The message in a form that exists in this version; nil if it cannot be sent. If the version lacks snapshots or
@@ -276,18 +287,21 @@ package struct KVServer: Sendable {
     applied = snapshot.lastIndex
     snapshotTrigger.taken(snapshot)
     // The snapshot may contain the results of these requests. The clients will ask again.
-    waiting.forget(upTo: applied)
+    for client in waiting.forget(upTo: applied) where trace.isOn {
+      effects.report(.end(.proposal(client.index, term: client.term), .error("outcome unknown")))
+    }
     answerReads(&effects)
+    if trace.isOn { effects.report(.add(SeriesKey(.raftSnapshots, "received"))) }
   }
 
   /// - Parameter outcome: nil if another entry has replaced the client's.
   private func tell(
-    _ client: KVWaiting.Client, _ outcome: KVStore.Answer?, under span: SpanKey, _ effects: inout Effects<RaftKV>
+    _ client: KVWaiting.Client, _ outcome: KVStore.Answer?, _ effects: inout Effects<RaftKV>
   ) {
     guard let attempt = client.attempt else {
       var session: LogIndex = 0
       if case .opened(let index) = outcome { session = index }
-      answer(client.request, session: session, to: client.client, under: span, &effects)
+      answer(client.request, session: session, to: client.client, &effects)
       return
     }
     let reply: KVResponse.Answer
@@ -297,7 +311,7 @@ package struct KVServer: Sendable {
     case nil: reply = .refused(leader: raft.leader)
     case .late, .opened, .some(.none): return
     }
-    answer(client.request, attempt, reply, to: client.client, under: span, &effects)
+    answer(client.request, attempt, reply, to: client.client, &effects)
   }
 }
 
@@ -311,8 +325,7 @@ extension KVServer {
     case .send(let message, let peer, let after):
       // A configuration that was corrupted in transit may name a server that does not exist.
       guard peer.index < settings.servers else { return }
-      // Telemetry is checked before the call, because passing the Raft state to the tracer copies it.
-      let span = context.telemetry ? trace.sending(message, to: peer, by: raft, context, &effects) : nil
+      let span = trace.isOn ? traceSending(message, to: peer, after: after, at: context.monotonic, &effects) : nil
       let header = versions.header(to: peer, daring: message.isDaring)
       let (to, write) = (Endpoint(peer), after.map(WriteToken.init))
       if header.version == .newest {
@@ -322,20 +335,19 @@ extension KVServer {
       }
     case .examine(let snapshot): examine(snapshot)
     case .install(let snapshot): install(snapshot, &effects)
-    case .sync(let number):
-      host.sync(WriteToken(number), &effects)
-      trace.syncing(WriteToken(number))
+    case .sync(let number): host.sync(WriteToken(number), &effects)
     case .commit(let last): apply(upTo: last, context, &effects)
     case .readable(let ticket, let index):
       reads.confirm(upTo: ticket, at: index)
       answerReads(&effects)
     case .unreadable(let ticket): refuseReads(upTo: ticket, &effects)
-    case .becameCandidate: trace.campaigning(term: raft.term, context, &effects)
-    case .becameLeader: trace.elected(by: raft, context, &effects)
-    case .steppedDown(let role): trace.steppedDown(from: role, context, &effects)
+    case .becamePreCandidate: if trace.isOn { traceCampaign(.preVote, &effects) }
+    case .becameCandidate: if trace.isOn { traceCampaign(.election, &effects) }
+    case .becameLeader: if trace.isOn { traceVictory(&effects) }
+    case .steppedDown: if trace.isOn { traceSteppingDown(&effects) }
     // All are named, because a switch with a default copies each message instead of moving it.
     case .save, .append, .truncate, .discard, .saveSnapshot, .setElectionTimer, .cancelElectionTimer,
-      .setHeartbeatTimer, .cancelHeartbeatTimer, .becamePreCandidate:
+      .setHeartbeatTimer, .cancelHeartbeatTimer:
       break
     }
   }

@@ -37,6 +37,13 @@ extension KVStore {
     guard fingerprint == sum else { throw WireError(position: 4, expected: "the sum over what the snapshot holds") }
   }
 
+  /// The bytes of all keys and values. It visits each of them.
+  var size: Int {
+    (values.places.map { values[$0] } + others.values).reduce(0) { size, value in
+      size + value.entry.withCommand { $0[value.key].count + $0[value.value].count }
+    }
+  }
+
   private static func write(_ value: Value, _ writer: inout WireWriter) {
     writer.write(value.entry.fingerprint)
     value.entry.withCommand { bytes in

@@ -20,6 +20,8 @@ struct KVWaiting: Sendable {
   /// The number of clients at the beginning of `clients` that were answered.
   private var answered = 0
 
+  var count: Int { clients.count - answered }
+
   mutating func add(_ client: Client) {
     var place = clients.count
     // If this server is the leader again after its log was truncated, older clients may still wait at the same or
@@ -40,6 +42,9 @@ struct KVWaiting: Sendable {
     answered = 0
   }
 
-  /// Forgets the clients that wait for entries up to `index`, without an answer.
-  mutating func forget(upTo index: LogIndex) { clients.removeAll { $0.index <= index } }
+  /// Removes and returns the clients that wait for entries up to `index`.
+  mutating func forget(upTo index: LogIndex) -> [Client] {
+    defer { clients.removeAll { $0.index <= index } }
+    return clients.filter { $0.index <= index }
+  }
 }

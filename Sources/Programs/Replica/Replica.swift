@@ -29,6 +29,8 @@ public struct Replica: Program {
   /// The last write that replaces the file. While it is in flight, the disk may still have the old file.
   private var replacement: UInt64 = 0
   private var asked: [(token: WriteToken, request: RequestID, outcome: ReplicaOutcome)] = []
+  /// nil if telemetry is off.
+  private var trace: ReplicaTrace?
 
   public init(id: NodeID, settings: ReplicaSettings) {
     self.id = id
@@ -48,6 +50,7 @@ public struct Replica: Program {
   public mutating func step(_ input: Input<Replica>, context: inout StepContext, effects: inout Effects<Replica>) {
     switch input {
     case .started(let recovered):
+      if context.telemetry { trace = ReplicaTrace() }
       begin(recovered, &effects)
       rest(&context, &effects)
     case .request(let request, let operation): perform(operation, request, &context, &effects)
@@ -55,6 +58,9 @@ public struct Replica: Program {
     case .message(.acknowledgement(let number, let incarnation, let own), let sender):
       sync.observe(sender.host, in: own)
       sync.acknowledge(number, of: incarnation, by: sender.host, in: own)
+      if incarnation == sync.incarnation {
+        trace?.acknowledged(number, by: sender.host, at: context.monotonic, &effects)
+      }
     case .timerFired:
       tell(&context, &effects)
       rest(&context, &effects)
@@ -67,6 +73,7 @@ public struct Replica: Program {
     case .writeFailed: effects.append(.exit("write failed"))
     case .connectionClosed, .undelivered, .workDone, .resources, .admin: break
     }
+    trace?.endStep(durable: durable, &effects)
   }
 
   private mutating func begin(_ recovered: Recovered<ReplicaRecord>, _ effects: inout Effects<Replica>) {
@@ -107,10 +114,12 @@ public struct Replica: Program {
   ) {
     sync.observe(sender.host, in: parcel.incarnation)
     guard sync.canMerge(parcel) else { return }
-    if objects.merge(parcel.state) {
+    let isNew = objects.merge(parcel.state)
+    if isNew {
       if let latest = parcel.state.latest { clock.receive(latest) }
       store(parcel.state, from: ReplicaID(sender.host, incarnation: parcel.incarnation), &effects)
     }
+    trace?.merged(isNew: isNew, until: writes, &effects)
     effects.send(
       .acknowledgement(number: parcel.number, of: parcel.incarnation, in: sync.incarnation), to: sender,
       after: lastWrite)
@@ -135,7 +144,7 @@ public struct Replica: Program {
   /// A replica must not forget what it has sent, so each message waits for the last write.
   private var lastWrite: WriteToken? { writes == 0 ? nil : WriteToken(writes) }
 
-  private func tell(_ context: inout StepContext, _ effects: inout Effects<Replica>) {
+  private mutating func tell(_ context: inout StepContext, _ effects: inout Effects<Replica>) {
     guard settings.nodes > 1 else { return }
     var told: Set<NodeID> = []
     while told.count < min(settings.fanout, settings.nodes - 1) {
@@ -143,7 +152,8 @@ public struct Replica: Program {
       let peer = NodeID(UInt32(other < UInt64(id.rawValue) ? other : other + 1))
       guard told.insert(peer).inserted else { continue }
       let parcel = sync.parcel(for: peer, of: objects)
-      effects.send(.parcel(ReplicaParcel(parcel)), to: Endpoint(peer), after: lastWrite)
+      let span = trace?.sending(parcel, to: peer, at: context.monotonic, &effects)
+      effects.send(.parcel(ReplicaParcel(parcel)), to: Endpoint(peer), after: lastWrite, under: span)
     }
   }
 

@@ -1,15 +1,15 @@
 /// A hash table whose keys are well-mixed hashes already. It uses open addressing with linear probing, and is at most
 /// half full. A dictionary would hash each key again, which costs more than the lookup itself.
-package struct HashTable<Value: Sendable>: Sendable {
+@usableFromInline package struct HashTable<Value: Sendable>: Sendable {
   /// The hash in each slot. It is valid only if `values` has a value in this slot.
-  private var hashes = ContiguousArray<UInt64>(repeating: 0, count: 16)
-  private var values = ContiguousArray<Value?>(repeating: nil, count: 16)
-  package private(set) var count = 0
+  @usableFromInline var hashes = ContiguousArray<UInt64>(repeating: 0, count: 16)
+  @usableFromInline var values = ContiguousArray<Value?>(repeating: nil, count: 16)
+  @usableFromInline package internal(set) var count = 0
 
-  package init() {}
+  @usableFromInline package init() {}
 
   /// The slot that holds the value of `hash`; nil if there is none.
-  package func place(of hash: UInt64) -> Int? {
+  @inlinable package func place(of hash: UInt64) -> Int? {
     var place = home(of: hash)
     while values[place] != nil {
       if hashes[place] == hash { return place }
@@ -19,20 +19,23 @@ package struct HashTable<Value: Sendable>: Sendable {
   }
 
   /// - Precondition: `place` was returned by `place(of:)`, and nothing was inserted or removed since.
-  package subscript(place: Int) -> Value {
+  @inlinable package subscript(place: Int) -> Value {
     _read { yield values[place]! }
     _modify { yield &values[place]! }
   }
 
+  /// The occupied slots.
+  @inlinable package var places: [Int] { values.indices.filter { values[$0] != nil } }
+
   /// The occupied slots in ascending order of their hashes. This order is the same for equal content.
-  package var placesByHash: [Int] {
-    values.indices.filter { values[$0] != nil }.sorted { hashes[$0] < hashes[$1] }
+  @inlinable package var placesByHash: [Int] {
+    places.sorted { hashes[$0] < hashes[$1] }
   }
 
-  package func hash(at place: Int) -> UInt64 { hashes[place] }
+  @inlinable package func hash(at place: Int) -> UInt64 { hashes[place] }
 
   /// - Precondition: there is no value of `hash`.
-  package mutating func insert(_ value: Value, _ hash: UInt64) {
+  @inlinable package mutating func insert(_ value: Value, _ hash: UInt64) {
     if (count + 1) * 2 > values.count {
       let (formerHashes, former) = (hashes, values)
       hashes = ContiguousArray(repeating: 0, count: former.count * 2)
@@ -46,7 +49,7 @@ package struct HashTable<Value: Sendable>: Sendable {
   }
 
   /// - Precondition: as for the subscript.
-  package mutating func remove(at place: Int) {
+  @inlinable package mutating func remove(at place: Int) {
     count -= 1
     var free = place
     values[free] = nil
@@ -64,13 +67,13 @@ package struct HashTable<Value: Sendable>: Sendable {
     }
   }
 
-  private mutating func put(_ value: Value, _ hash: UInt64) {
+  @inlinable mutating func put(_ value: Value, _ hash: UInt64) {
     var place = home(of: hash)
     while values[place] != nil { place = next(place) }
     hashes[place] = hash
     values[place] = value
   }
 
-  private func home(of hash: UInt64) -> Int { Int(truncatingIfNeeded: hash) & (values.count - 1) }
-  private func next(_ place: Int) -> Int { (place + 1) & (values.count - 1) }
+  @inlinable func home(of hash: UInt64) -> Int { Int(truncatingIfNeeded: hash) & (values.count - 1) }
+  @inlinable func next(_ place: Int) -> Int { (place + 1) & (values.count - 1) }
 }

@@ -1,0 +1,122 @@
+import Compression
+import Experiments
+import Foundation
+import Primitives
+import Telemetry
+
+/// Sends batches over OTLP/HTTP with JSON. `curl` makes the requests, and so provides TLS and proxies.
+///
+/// Source: OTLP 1.x, "OTLP/HTTP Response", "OTLP/HTTP Throttling" and "OTLP/HTTP Connection".
+package struct OTLPExporter {
+  /// A receiver's answer to a batch that it has accepted as a whole or in part.
+  package struct Receipt {
+    package let rejected: Int
+    /// The reason for the rejections, or a warning; empty if there is none.
+    package let message: String
+  }
+
+  private enum Attempt {
+    case accepted(Receipt)
+    /// `delay`: the seconds after which the receiver wants the next attempt.
+    case failed(String, isTemporary: Bool, delay: Double? = nil)
+  }
+
+  private static let retryableStatuses = [429, 502, 503, 504]
+  /// curl's exit codes for: no connection, a partial answer, a timeout, no answer, and errors in sending and receiving.
+  private static let retryableExits: [Int32?] = [7, 18, 28, 52, 55, 56]
+
+  private let curl: ExternalTool
+  private let endpoint: String
+  /// Of several with the same name, the last one is sent.
+  package var headers: Headers = []
+  package var compresses = true
+  /// The time limits for one request, and for all attempts to send one batch.
+  package var timeout = Nanoseconds.seconds(10)
+  package var retriesFor = Nanoseconds.seconds(60)
+
+  /// - Parameter endpoint: the URL to which `/v1/traces` and `/v1/metrics` are appended.
+  package init(endpoint: String, isInterrupted: @escaping @Sendable () -> Bool) throws {
+    curl = try ExternalTool("curl", advice: "install it to send OTLP", isInterrupted: isInterrupted)
+    self.endpoint = endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint
+  }
+
+  /// Sends a batch, and repeats that with exponential backoff while it fails for a temporary reason.
+  ///
+  /// - Parameter warn: is told of each failure that is followed by another attempt.
+  package func send(_ batch: OTLPFile.Batch, _ signal: OTLPFile.Signal, warn: (String) -> Void) throws -> Receipt {
+    let url = "\(endpoint)/v1/\(signal.rawValue)"
+    let body = compresses ? Gzip.compressed(batch.bytes) : batch.bytes
+    let deadline = ContinuousClock.now + .nanoseconds(retriesFor.count)
+    var backoff = 0.5
+    while true {
+      switch try post(body, to: url) {
+      case .accepted(let receipt): return receipt
+      case .failed(let reason, let isTemporary, let delay):
+        let left = (deadline - .now) / .seconds(1)
+        let pause = max(min(delay ?? 0, 1e9), min(left, backoff * .random(in: 0.8...1.2)))
+        let next = ContinuousClock.now + .seconds(pause)
+        guard isTemporary, left > 0, pause <= left else {
+          throw ObservabilityError.inputOutput("\(url): \(reason)")
+        }
+        warn("\(url): \(reason); trying again in \(HumanFormat.duration(Int64(pause * 1e9)))")
+        while ContinuousClock.now < next {
+          if curl.isInterrupted() { throw Run.Interrupted() }
+          usleep(20_000)
+        }
+        backoff = min(backoff * 2, 30)
+      }
+    }
+  }
+
+  private func post(_ body: [UInt8], to url: String) throws -> Attempt {
+    // The headers are in a file, because other users can see a token among the arguments.
+    let own: Headers = [
+      ("Content-Type", "application/json"), ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
+    ]
+    let lines = Dictionary((own + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
+      "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
+    }.joined()
+    let (exit, output) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { folder in
+      [
+        "--disable", "--silent", "--show-error", "--include", "--suppress-connect-headers", "--globoff",
+        "--compressed",
+        "--user-agent", "faultline", "--max-time", "\(timeout.seconds)", "--max-filesize", "4M", "--write-out",
+        "\n",
+        "--header", "@\(folder)/headers", "--data-binary", "@\(folder)/body", "--url", url,
+      ]
+    }
+    guard exit != 0 else { return Self.read(response: output) }
+    let reason = output.firstMatch(of: /curl: \(\d+\) (.*)/)?.output.1 ?? "curl failed"
+    return .failed(String(reason), isTemporary: Self.retryableExits.contains(exit))
+  }
+
+  private static func read(response: String) -> Attempt {
+    let parts = response.split(separator: "\r\n\r\n", maxSplits: 1, omittingEmptySubsequences: false)
+    let (head, body) = (parts[0], parts.dropFirst().joined().trimmingCharacters(in: .whitespacesAndNewlines))
+    let status = head.firstMatch(of: /\s(\d{3})/).flatMap { Int($0.output.1) } ?? 0
+    let json = (try? JSONSerialization.jsonObject(with: Data(body.utf8))) as? [String: Any]
+    if (100..<200).contains(status) { return read(response: parts.dropFirst().joined()) }
+    guard (200..<300).contains(status) else {
+      let message = (json?["message"] as? String ?? body).prefix(300).split(whereSeparator: \.isNewline).joined(
+        separator: " ")
+      let hint = [404: "; it does not take this signal at this URL", 413: "; use a smaller --batch"][status] ?? ""
+      return .failed(
+        "the receiver answered \(status)" + (message.isEmpty ? "" : " (\(message))") + hint,
+        isTemporary: retryableStatuses.contains(status),
+        delay: head.firstMatch(of: /(?im)^retry-after: *(.+)/).flatMap { delay(String($0.output.1)) })
+    }
+    guard body.isEmpty || json != nil else {
+      return .failed("the answer is not JSON; expected that of an OTLP receiver", isTemporary: false)
+    }
+    let partial = json?["partialSuccess"] as? [String: Any] ?? [:]
+    let rejected = (partial["rejectedSpans"] ?? partial["rejectedDataPoints"]).flatMap { Int("\($0)") }
+    return .accepted(Receipt(rejected: max(0, rejected ?? 0), message: partial["errorMessage"] as? String ?? ""))
+  }
+
+  /// Reads seconds or a date (RFC 9110, section 10.2.3).
+  private static func delay(_ text: String) -> Double? {
+    let dates = DateFormatter()
+    (dates.locale, dates.dateFormat) = (Locale(identifier: "en_US_POSIX"), "EEE, dd MMM yyyy HH:mm:ss zzz")
+    return UInt32(text).map(Double.init) ?? dates.date(from: text)?.timeIntervalSinceNow
+  }
+}

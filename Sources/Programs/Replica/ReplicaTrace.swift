@@ -1,0 +1,54 @@
+import CRDT
+import Node
+import Primitives
+import Telemetry
+
+/// A replica's spans and metrics; `SpanType` and `Metric` describe them. They do not influence what the replica does.
+struct ReplicaTrace: Sendable {
+  /// For each peer, the oldest parcel that it has not acknowledged. Later parcels repeat its changes, and share its span.
+  private var unacknowledged: [NodeID: (span: SpanKey, since: Instant)] = [:]
+  private var merging: [(write: UInt64, span: SpanKey)] = []
+  private var merges: UInt64 = 0
+
+  /// Returns the span under which a parcel is sent.
+  mutating func sending(
+    _ parcel: DeltaSync<SharedObjects>.Parcel, to peer: NodeID, at now: Instant, _ effects: inout Effects<Replica>
+  ) -> SpanKey {
+    effects.report(.add(SeriesKey(.crdtSyncs, parcel.receiver == nil ? "state" : "delta")))
+    if let open = unacknowledged[peer] { return open.span }
+    let span = SpanKey(.sync, parcel.number, peer.rawValue)
+    unacknowledged[peer] = (span, now)
+    effects.report(.start(span))
+    return span
+  }
+
+  mutating func acknowledged(_ number: UInt64, by peer: NodeID, at now: Instant, _ effects: inout Effects<Replica>)
+  {
+    guard let (span, since) = unacknowledged[peer], span.number <= number else { return }
+    unacknowledged[peer] = nil
+    effects.report(.end(span, .ok))
+    effects.report(.observe(SeriesKey(.crdtSyncDuration), now - since, exemplar: span))
+  }
+
+  /// - Parameter write: the write that the acknowledgment waits for.
+  mutating func merged(isNew: Bool, until write: UInt64, _ effects: inout Effects<Replica>) {
+    merges += 1
+    let span = SpanKey(.merge, merges)
+    merging.append((write, span))
+    effects.report(.start(span, parent: .incoming))
+    effects.report(.annotate(span, "crdt.changed", .flag(isNew)))
+  }
+
+  mutating func endStep(durable: UInt64, _ effects: inout Effects<Replica>) {
+    while let first = merging.first, first.write <= durable {
+      effects.report(.end(merging.removeFirst().span, .ok))
+    }
+  }
+}
+
+extension Replica {
+  public func measure(_ gauges: inout Gauges, at now: Instant) {
+    gauges.set(.crdtChanges, to: objects.known.entries.reduce(0) { $0 + $1.count })
+    gauges.set(.crdtSize, to: objects.wireSize)
+  }
+}

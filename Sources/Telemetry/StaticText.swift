@@ -1,0 +1,25 @@
+/// A constant text, usually a literal. It is comparable and cheap to copy.
+// Unchecked, because the bytes never change and are never freed.
+public struct StaticText: Hashable, @unchecked Sendable, ExpressibleByStringLiteral, CustomStringConvertible {
+  private let start: UnsafePointer<UInt8>
+  public let count: Int
+
+  public init(stringLiteral text: StaticString) { (start, count) = (text.utf8Start, text.utf8CodeUnitCount) }
+
+  /// Keeps a copy of `text` in memory for ever. It is for the few names that are only known when the program runs.
+  public init(keeping text: String) {
+    let copy = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: max(1, text.utf8.count))
+    _ = copy.initialize(from: text.utf8)
+    (start, count) = (UnsafePointer(copy.baseAddress!), text.utf8.count)
+  }
+
+  /// The text in UTF-8.
+  public var bytes: UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(start: start, count: count) }
+  public var description: String { String(decoding: bytes, as: UTF8.self) }
+
+  // Usually both are the same literal, so the addresses are compared first. No string is created.
+  public static func == (left: StaticText, right: StaticText) -> Bool {
+    left.count == right.count && (left.start == right.start || left.bytes.elementsEqual(right.bytes))
+  }
+  public func hash(into hasher: inout Hasher) { hasher.combine(bytes: UnsafeRawBufferPointer(bytes)) }
+}

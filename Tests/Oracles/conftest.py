@@ -1,0 +1,55 @@
+"""Faultline's telemetry, checked by the programs that others have written for it.
+
+    python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
+    venv/bin/pytest Tests/Oracles
+
+It needs Debian's packages prometheus, prometheus-alertmanager and curl.
+"""
+
+import json
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+FAULTLINE = os.environ.get("FAULTLINE", str(ROOT / "faultline"))
+
+
+def faultline(*arguments, env={}, input=None):
+    command = [FAULTLINE, *map(str, arguments)]
+    return subprocess.run(command, cwd=ROOT, env=os.environ | env, input=input, capture_output=True, text=True, timeout=900)
+
+
+def run(out, scenario, *settings, env={}):
+    """Returns the folder of a run, whatever its verdict."""
+    options = [word for setting in settings for word in ("--set", setting)]
+    done = faultline("run", f"scenarios/{scenario}.yaml", "--out", out, "--no-report", "--format", "json", *options, env=env)
+    assert done.returncode in (0, 1, 2), done.stderr
+    return pathlib.Path(json.loads(done.stdout)["artifacts"])
+
+
+def lines(path):
+    return [json.loads(line) for line in path.read_text().splitlines()]
+
+
+def spans(folder):
+    return [span for line in lines(folder / "trace.otlp.jsonl") for span in line["resourceSpans"][0]["scopeSpans"][0]["spans"]]
+
+
+@pytest.fixture(scope="session")
+def runs(tmp_path_factory):
+    """Runs that together have every span and every metric, and fire every included alert."""
+    out = tmp_path_factory.mktemp("runs")
+    raft = ["nemesis", "replace-a-node", "snapshot-to-a-slow-follower", "dialling-again", "slow-disk-on-the-leader"]
+    mesh = ["heal-hang", "heal-leak", "heal-lossy-link", "heal-lossy-node", "heal-registry-loss", "partition"]
+    others = ["field/failing/leader-answers-by-itself", "crdt/partition-and-heal"]
+    few = "telemetry={interval: 5s, sampler: {parent_based: {root: {by_name: {mape_k.incident: always_on, others: {ratio: 1%}}}}}}"
+    late, overload = "{at: 10s, for: 8s, pause: all}", "{at: 30s, for: 60s, load: {nodes: all, cpu: 95%, of: host}}"
+    return (
+        [run(out, f"raft/{name}", "workload.rate=30/s") for name in raft]
+        + [run(out, f"mesh/{name}", few) for name in mesh]
+        + [run(out, "mesh/heal-hang", few, f"faults=[{late}, {overload}]")]
+        + [run(out, name) for name in others]
+    )

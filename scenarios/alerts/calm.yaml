@@ -1,0 +1,13 @@
+# The scenarios in this folder last long enough for alerting rules as they are written for production. The timeouts are etcd's defaults.
+faultline: 1
+name: calm
+description: Three servers work for 45 minutes without a fault.
+duration: 45m
+cluster:
+  nodes: 3
+  program: raft-kv
+  raft: {election_timeout: 1s..2s, heartbeat: 100ms}
+network: {latency: 1ms..3ms}
+workload: {clients: 2, rate: 10/s, mix: {put: 50%, get: 50%}, start: 5s}
+telemetry: {interval: 30s, tail: {errors: false}}
+expect: [safety, linearizable]
