@@ -44,6 +44,7 @@ package final class ChildProcess {
   private var ending: Ending?
   private var complaints: [UInt8] = []
   private(set) var outputEnded = false
+  private var errorsEnded = false
 
   /// - Parameters:
   ///   - words: the path of the program, followed by its arguments.
@@ -98,7 +99,7 @@ package final class ChildProcess {
 
   /// The descriptors for `poll`: the input if there are unwritten lines, and the outputs until they end.
   var watched: [pollfd] {
-    [(input, POLLOUT, !outgoing.isEmpty), (output, POLLIN, !outputEnded), (errors, POLLIN, !outputEnded)].map {
+    [(input, POLLOUT, !outgoing.isEmpty), (output, POLLIN, !outputEnded), (errors, POLLIN, !errorsEnded)].map {
       pollfd(fd: $2 ? $0 : -1, events: Int16($1), revents: 0)
     }
   }
@@ -131,7 +132,9 @@ package final class ChildProcess {
     return lines
   }
 
-  private func readErrors() { _ = Self.read(errors) { if complaints.count < 1 << 14 { complaints += $0 } } }
+  private func readErrors() {
+    errorsEnded = Self.read(errors) { if complaints.count < 1 << 14 { complaints += $0 } } || outputEnded
+  }
 
   /// The beginning of its standard error, if that is kept.
   package var said: String {
