@@ -36,7 +36,7 @@ package final class ChildProcess {
     package let description: String
   }
 
-  private var identifier: pid_t = 0
+  package private(set) var identifier: pid_t = 0
   private let input, output, errors: Int32
   private var outgoing: [UInt8] = []
   private var incoming: [UInt8] = []
@@ -76,7 +76,8 @@ package final class ChildProcess {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
-    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETPGROUP))
+    // The threads of Dispatch block signals, and the child would inherit that. The mask in the attributes is empty.
+    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK))
     let variables = ProcessInfo.processInfo.environment.merging(changes.mapValues { $0 ?? "" }) { $1 }
       .filter { changes[$0.key] != .some(nil) }
     let arguments = words.map { strdup($0) } + [nil]

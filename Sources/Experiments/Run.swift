@@ -112,10 +112,21 @@ package struct Run: Sendable {
     return result(simulation, stop, checkpoints: [], while: goesOn)
   }
 
+  /// Judges what real processes have done.
+  ///
+  /// - Parameter more: findings about the real cluster itself.
+  package func judge<P, J: ProgramChecker>(_ recorded: RecordedSimulation<P, J>, adding more: [Finding])
+    -> RunResult?
+  {
+    var result = result(recorded.simulation, .reached, checkpoints: [], isRepeatable: false) { true }
+    result?.findings += more
+    return result
+  }
+
   /// - Parameter goesOn: called from time to time; if it returns false, the result is nil.
   private func result<P, J: ProgramChecker>(
     _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint], states: [UInt64] = [],
-    while goesOn: @escaping () -> Bool
+    isRepeatable: Bool = true, while goesOn: @escaping () -> Bool
   ) -> RunResult? where J.Watched == P {
     var recording = simulation.recording()
     var checker = simulation.checker
@@ -142,7 +153,7 @@ package struct Run: Sendable {
       MarkCount(name: $0.name, count: $0.count?(recording) ?? own[$0] ?? 0)
     }
     var stall: Stall?
-    if stop == .reached, let (bound, operations) = scenario.recovery,
+    if stop == .reached, isRepeatable, let (bound, operations) = scenario.recovery,
       let since = clients.missed(bound, of: operations)
     {
       guard case .read(let found) = self.stall(from: since, to: since + bound, while: goesOn) else { return nil }
@@ -221,7 +232,7 @@ package struct RunResult: Hashable, Sendable {
   /// The violations that the checker found.
   package let violations: [Violation]
   /// One for each expectation. If the run stopped early, all of them except safety are inconclusive.
-  package let findings: [Finding]
+  package var findings: [Finding]
   /// Why the history is not linearizable; nil if it is, or if that was not checked.
   package let explanation: LinearizabilityExplanation?
   package let figures: [Figures]

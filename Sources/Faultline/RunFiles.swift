@@ -6,6 +6,7 @@ import Pages
 import Reports
 import ScenarioLanguage
 import Scenarios
+import World
 
 extension RunStore {
   /// Stores all files of a run that has just ended, and returns their folder.
@@ -39,7 +40,7 @@ extension RunResult {
 
 extension RunStore.File {
   /// All files of a run, except its page.
-  fileprivate static func all(_ result: RunResult, _ summary: RunSummary) -> [RunStore.File] {
+  package static func all(_ result: RunResult, _ summary: RunSummary) -> [RunStore.File] {
     let (scenario, recording, telemetry) = (result.scenario, result.recording, result.telemetry)
     let explanation = result.explanation.map {
       [
@@ -85,12 +86,18 @@ package enum DrawnRun {
   ) throws -> RunStore.File {
     let run = Run(result.scenario, seed: result.seed, telemetry: .off)
     guard let (trace, end) = run.trace(progress: { _ in goesOn() }) else { throw Run.Interrupted() }
+    return try file(
+      files, end.digest == result.digest ? .success(trace) : .failure(.init("repeated, it comes to another digest"))
+    )
+  }
+
+  package static func file(
+    _ files: [RunStore.File], _ trace: Result<EventTrace, RunRecord.Unreadable>
+  ) throws -> RunStore.File {
     let record = try RunRecord(
       files: { name in
         files.first { $0.name == name }.map { .success($0.bytes) } ?? .failure(.init("the run has left none"))
-      },
-      trace: end.digest == result.digest
-        ? .success(trace) : .failure(.init("repeated, it comes to another digest")))
+      }, trace: trace)
     return RunStore.File(name, RunPage(record, compressed: Gzip.compressed).bytes)
   }
 }

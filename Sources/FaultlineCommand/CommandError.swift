@@ -1,15 +1,18 @@
 import ArgumentParser
 import Experiments
+import Faultline
 import Language
 import Observability
+import Outcomes
+import Recordings
 import Results
 
 /// An error that ends the command with a message and an exit code.
-struct CommandError: Error, CustomStringConvertible {
+package struct CommandError: Error, CustomStringConvertible {
   let code: ExitCode
-  let description: String
+  package let description: String
 
-  init(_ code: ExitCode, _ description: String) {
+  package init(_ code: ExitCode, _ description: String) {
     self.code = code
     self.description = description
   }
@@ -18,14 +21,14 @@ struct CommandError: Error, CustomStringConvertible {
 /// Exit codes in addition to those of verdicts. The numbers are those of sysexits, and 130 is that of shells for
 /// SIGINT.
 extension ExitCode {
-  static let badInput = ExitCode(65)
-  static let missingTool = ExitCode(69)
-  static let internalError = ExitCode(70)
-  static let inputOutput = ExitCode(74)
-  static let interrupted = ExitCode(130)
+  package static let badInput = ExitCode(65)
+  package static let missingTool = ExitCode(69)
+  package static let internalError = ExitCode(70)
+  package static let inputOutput = ExitCode(74)
+  package static let interrupted = ExitCode(130)
 
   /// Prints the message of an error, and returns the exit code for it; nil if the argument parser has to report it.
-  static func reporting(_ error: any Error) -> ExitCode? {
+  package static func reporting(_ error: any Error) -> ExitCode? {
     let code: ExitCode
     switch error {
     case is Run.Interrupted: return .interrupted
@@ -33,6 +36,8 @@ extension ExitCode {
     case is ScenarioError, ResultError.bad, ObservabilityError.badInput: code = .badInput
     case is RunStore.WriteError, ResultError.inputOutput, ObservabilityError.inputOutput: code = .inputOutput
     case ObservabilityError.missingTool: code = .missingTool
+    case let error as Playback.Divergence:
+      code = error.version == Version.current ? ExitCode(Verdict.nondeterminism.exitCode) : .badInput
     case is WorkerPool.WorkerError: code = .internalError
     default: return nil
     }

@@ -6,8 +6,8 @@ import Reports
 import Results
 
 /// `faultline export`: hands a sweep's results or the telemetry of runs to other programs.
-struct ExportCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
+package struct ExportCommand: ParsableCommand, Sendable {
+  package static let configuration = CommandConfiguration(
     commandName: "export", abstract: "Send the spans and metrics of runs over OTLP, or write a sweep as CSV files.",
     discussion: """
       With --otlp, the exit code is 0 only if the receiver has accepted everything, and otherwise 74. The requests are \
@@ -26,7 +26,7 @@ struct ExportCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Write the sweep's files to this folder.", valueName: "dir"))
   var csv: String?
 
-  @Option(help: ArgumentHelp("Send to this OTLP/HTTP receiver, such as http://127.0.0.1:4318.", valueName: "url"))
+  @Option(help: ArgumentHelp("Send to this OTLP receiver, such as http://127.0.0.1:4318.", valueName: "url"))
   var otlp: String?
 
   @Flag(help: "Move all times so that the longest run ends now. Virtual time begins in the year 2000.")
@@ -54,7 +54,9 @@ struct ExportCommand: ParsableCommand {
   @Flag(help: "Print only errors.")
   var quiet = false
 
-  func validate() throws {
+  package init() {}
+
+  package func validate() throws {
     guard (csv == nil) != (otlp == nil) else { throw ValidationError("give either --otlp or --csv") }
     guard csv == nil || folders.count == 1 else { throw ValidationError("--csv is for one sweep") }
     guard batch >= TelemetrySource.itemsPerLine else {
@@ -69,15 +71,18 @@ struct ExportCommand: ParsableCommand {
     }
   }
 
-  func run() throws {
+  package func run() throws { try run(over: nil) }
+
+  /// - Parameter transport: takes the place of curl.
+  package func run(over transport: OTLPExporter.Transport?) throws {
     if let csv { try write(sweep: folders[0], to: csv) }
-    if let otlp { try send(to: otlp) }
+    if let otlp { try send(to: otlp, over: transport) }
   }
 
   // MARK: OTLP
 
-  private func send(to endpoint: String) throws {
-    var exporter = try OTLPExporter(endpoint: endpoint) { Interruption.isRequested }
+  private func send(to endpoint: String, over transport: OTLPExporter.Transport?) throws {
+    var exporter = OTLPExporter(endpoint: endpoint, transport: transport) { Interruption.isRequested }
     exporter.headers = try OTelEnvironment().headers() + header.compactMap(OTelEnvironment.header)
     (exporter.compresses, exporter.timeout, exporter.retriesFor) = (
       compression == .gzip, timeout.nanoseconds, retryFor.nanoseconds
@@ -124,7 +129,7 @@ struct ExportCommand: ParsableCommand {
     }
     for file in files {
       try file.forEachBatch(size: batch, shift: shift) { batch in
-        let receipt = try exporter.send(batch, signal) { if !quiet { warn($0) } }
+        let receipt = try exporter.send(batch.bytes, signal) { if !quiet { warn($0) } }
         accepted += max(0, batch.items - receipt.rejected)
         warn(receipt.message)
         line.show(status)

@@ -1,20 +1,20 @@
 import Foundation
 
 /// How the program was started. Users copy the commands that it prints, so these must work in the same place.
-enum Invocation {
+package enum Invocation {
   /// The launcher script, which builds and starts the program, passes its own path in this variable.
-  static let program =
+  package static let program =
     ProcessInfo.processInfo.environment["FAULTLINE_COMMAND"].flatMap { $0.isEmpty ? nil : $0 }
     ?? CommandLine.arguments[0]
 
   /// The path of this program's file.
-  static let executable = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
+  package static let executable = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
 
   /// A command of this program, quoted for a shell.
-  static func command(_ words: [String]) -> String { shell([program] + words) }
+  package static func command(_ words: [String]) -> String { shell([program] + words) }
 
   /// Words, quoted for a shell where they need it.
-  static func shell(_ words: [String]) -> String {
+  package static func shell(_ words: [String]) -> String {
     words.map { word in
       let isPlain = word.utf8.allSatisfy { byte in
         (97...122).contains(byte) || (65...90).contains(byte) || (48...57).contains(byte)

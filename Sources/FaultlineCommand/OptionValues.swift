@@ -6,18 +6,18 @@ import ScenarioLanguage
 import Scenarios
 
 /// `60s`, `1m30s`.
-struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
-  let nanoseconds: Nanoseconds
+package struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
+  package let nanoseconds: Nanoseconds
   private let text: String
 
-  init?(argument: String) {
+  package init?(argument: String) {
     guard let length = Quantity.duration(argument), length > .zero else { return nil }
     nanoseconds = length
     text = argument
   }
 
-  var duration: Duration { .nanoseconds(nanoseconds.count) }
-  var defaultValueDescription: String { text }
+  package var duration: Duration { .nanoseconds(nanoseconds.count) }
+  package var defaultValueDescription: String { text }
 }
 
 /// `4GiB`.

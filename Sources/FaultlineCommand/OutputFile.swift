@@ -1,14 +1,14 @@
 import Foundation
 
 /// Writes to a path that the user gave.
-enum OutputFile {
+package enum OutputFile {
   /// Replaces a regular file atomically and follows symbolic links. Devices and pipes are written to directly.
   ///
   /// - Parameters:
   ///   - makesFolder: whether its folder is created if it is missing.
   ///   - what: what the file is, for the error message.
   /// - Throws: `CommandError` if the file cannot be written.
-  static func write(
+  package static func write(
     _ bytes: some Sequence<UInt8>, to path: String, makesFolder: Bool = false, what: String = "file"
   ) throws {
     if makesFolder { makeFolder(of: path) }
@@ -35,7 +35,7 @@ enum OutputFile {
   /// Checks that a file can be written, before hours are spent on its content.
   ///
   /// - Parameter makesFolder: whether its folder is created if it is missing.
-  static func prepare(_ path: String, makesFolder: Bool = true) throws {
+  package static func prepare(_ path: String, makesFolder: Bool = true) throws {
     if makesFolder { makeFolder(of: path) }
     let folder = URL(fileURLWithPath: path).deletingLastPathComponent().path
     guard FileManager.default.isWritableFile(atPath: folder), !ScenarioFiles.isFolder(path) else {

@@ -12,6 +12,9 @@ final class StatusLine: Sendable {
     var isShown = false
   }
 
+  /// Whether the parent process wants lines such as `progress: 42`, in percent, to show them to others.
+  static let isWatched = ProcessInfo.processInfo.environment["FAULTLINE_PROGRESS"] != nil
+
   let isTerminal: Bool
   /// The time between two texts; nil if none is shown.
   private let interval: Duration?
@@ -21,7 +24,7 @@ final class StatusLine: Sendable {
   init(isOn: Bool, logs: Bool = false) {
     let isTerminal = isatty(STDERR_FILENO) == 1
     self.isTerminal = isTerminal
-    interval = !isOn ? nil : isTerminal ? .milliseconds(100) : logs ? .seconds(30) : nil
+    interval = !isOn ? nil : isTerminal || Self.isWatched ? .milliseconds(100) : logs ? .seconds(30) : nil
   }
 
   func show(_ text: @autoclosure () -> String) {
@@ -42,7 +45,7 @@ final class StatusLine: Sendable {
 }
 
 /// The progress of runs, which may be performed in parallel.
-final class ProgressDisplay: Sendable {
+package final class ProgressDisplay: Sendable {
   private struct Counts {
     var events: UInt64 = 0
     var runs: UInt64 = 0
@@ -57,7 +60,7 @@ final class ProgressDisplay: Sendable {
   /// - Parameters:
   ///   - runs: the total number of runs.
   ///   - logs: as for `StatusLine`.
-  init(isOn: Bool, runs: UInt64, logs: Bool = false) {
+  package init(isOn: Bool, runs: UInt64, logs: Bool = false) {
     line = StatusLine(isOn: isOn, logs: logs)
     total = runs
   }
@@ -74,7 +77,7 @@ final class ProgressDisplay: Sendable {
     }
   }
 
-  func finishRun(failed: Bool) {
+  package func finishRun(failed: Bool) {
     counts.withLock { counts in
       counts.runs += 1
       if failed { counts.failures += 1 }
@@ -85,10 +88,10 @@ final class ProgressDisplay: Sendable {
   /// Sets the number of finished runs, if other processes perform them.
   func reach(_ runs: Int) { counts.withLock { $0.runs = UInt64(runs) } }
 
-  func clear() { line.clear() }
+  package func clear() { line.clear() }
 
   /// - Parameter virtual: the virtual time of a run, which is shown if there is only one.
-  func show(virtual: ProgressLine.Done? = nil) {
+  package func show(virtual: ProgressLine.Done? = nil) {
     let counts = counts.withLock { $0 }
     let done = total > 1 || virtual == nil ? ProgressLine.Done.runs(counts.runs, of: total) : virtual
     if let done { line.show(text(done, counts)) }
@@ -97,6 +100,7 @@ final class ProgressDisplay: Sendable {
   private func text(_ done: ProgressLine.Done, _ counts: Counts) -> String {
     var progress = ProgressLine(done, failures: counts.failures)
     let (seconds, fraction) = ((ContinuousClock.now - start) / .seconds(1), progress.fraction)
+    if StatusLine.isWatched { return "progress: \(Int(fraction * 100))" }
     if counts.events > 0 {
       progress.eventsPerSecond = Double(counts.events) / seconds
     } else if counts.runs > 0 {

@@ -18,6 +18,8 @@ struct ReplayCommand: AsyncParsableCommand {
       code 3. With --choose, or if the choices in the folder's tape were edited, it is a different run: only the \
       given choices change, and all other random choices stay the same. Such a run is checked and stored like any \
       other. If the scenario in the folder was edited, the exit code is 65.
+
+      The folder of a live run, a live node's recording (*.inputs) and a folder of recordings are repeated step by step.
       """)
 
   @Argument(help: "The folder of a run, such as results/runs/leader-crash/7-8e4bf2c1.", completion: .directory)
@@ -44,6 +46,7 @@ struct ReplayCommand: AsyncParsableCommand {
   @OptionGroup var logging: LogOptions
 
   func run() async throws {
+    if let summary = try replayLive() { return try show(summary) }
     let folder = try RunFolder(path: path, choices: choose)
     try folder.scenario.requireMachine(path)
     Interruption.listen()
@@ -102,6 +105,10 @@ struct ReplayCommand: AsyncParsableCommand {
       summary.artifacts = try RunStore(root: out).keep(
         result, summary, draws: true, while: { !Interruption.isRequested })
     }
+    try show(summary)
+  }
+
+  private func show(_ summary: RunSummary) throws {
     if format == .json {
       try Terminal.write(summary.summaryLine())
     } else if !quiet {

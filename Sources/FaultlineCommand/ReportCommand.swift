@@ -7,6 +7,7 @@ import Language
 import Outcomes
 import Pages
 import Primitives
+import Recordings
 import Reports
 import Results
 import Scenarios
@@ -114,6 +115,7 @@ struct ReportCommand: ParsableCommand {
   }
 
   private func record() throws -> RunRecord {
+    let live = try RecordedRun(folder: path)?.replay(of: path).trace
     do throws(RunRecord.Unreadable) {
       let files: RunRecord.Files = { name in
         Result { () throws(ScenarioError) in try RunFolder.file(name, of: path).bytes }
@@ -123,7 +125,8 @@ struct ReportCommand: ParsableCommand {
         .mapError { RunRecord.Unreadable($0.message) }
       // A damaged summary is an error, which should not come only after the whole run was repeated.
       _ = try RunSummary(json: files("summary.json").get())
-      let trace = Result { () throws(RunRecord.Unreadable) in try self.trace(of: folder.get()) }
+      let trace =
+        live.map(Result.success) ?? Result { () throws(RunRecord.Unreadable) in try self.trace(of: folder.get()) }
       let record = try RunRecord(files: files, trace: trace)
       if case .success(let folder) = folder,
         folder.tape.seed != record.summary.seed

@@ -66,7 +66,7 @@ struct RootCommand: AsyncParsableCommand {
     if let word = arguments.first, !word.hasPrefix("-"), !names.contains(word),
       !configuration.subcommands.contains(where: { $0.configuration.commandName == word })
     {
-      if ["test", "bench", "archive"].contains(word) {
+      if ["test", "bench", "archive", "live"].contains(word) {
         return
           "'\(word)' needs the sources of Faultline, and is a command of the script `faultline` in their folder"
       }

@@ -5,9 +5,9 @@ import ScenarioLanguage
 import Scenarios
 
 /// A scenario and the path from which it was read.
-struct ScenarioFile: Sendable {
-  let path: String
-  let scenario: Scenario
+package struct ScenarioFile: Sendable {
+  package let path: String
+  package let scenario: Scenario
 }
 
 extension Scenario {
@@ -18,9 +18,9 @@ extension Scenario {
 }
 
 /// Reads the scenarios that the command line names as files and folders. All are read before any of them runs.
-enum ScenarioFiles {
+package enum ScenarioFiles {
   /// Reads scenarios in order to run them.
-  static func read(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
+  package static func read(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
     let files = try validate(paths, settings: settings)
     for file in files { try file.scenario.requireMachine(file.path) }
     return files

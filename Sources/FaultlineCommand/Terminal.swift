@@ -4,10 +4,10 @@ import Reports
 import Synchronization
 
 /// Standard output and standard error, and the properties of the terminals behind them.
-enum Terminal {
+package enum Terminal {
   /// The style of text for standard output or standard error, and the number of columns. These are 100 if neither a
   /// terminal nor the variable COLUMNS gives their number.
-  static func page(_ descriptor: Int32) -> (style: TerminalStyle, width: Int) {
+  package static func page(_ descriptor: Int32) -> (style: TerminalStyle, width: Int) {
     let environment = ProcessInfo.processInfo.environment
     let wantsNone = environment["NO_COLOR"].map { !$0.isEmpty } ?? false || environment["TERM"] == "dumb"
     let style: TerminalStyle = isatty(descriptor) == 1 && !wantsNone ? .colour : .plain
@@ -16,16 +16,16 @@ enum Terminal {
     return (style, environment["COLUMNS"].flatMap { Int($0) }.flatMap { $0 >= 40 ? $0 : nil } ?? 100)
   }
 
-  static func print(_ text: String) throws { try print(styled: text.harmless) }
+  package static func print(_ text: String) throws { try print(styled: text.harmless) }
 
   /// Prints text with escape codes. Names and details in it must already be free of control characters, as in all text
   /// made with a `TerminalStyle`.
-  static func print(styled text: String) throws { try write(Array(text.utf8)) }
+  package static func print(styled text: String) throws { try write(Array(text.utf8)) }
 
   /// Writes bytes unchanged, for programs.
   ///
   /// - Throws: `CommandError` if standard output is closed or full.
-  static func write(_ bytes: [UInt8]) throws {
+  package static func write(_ bytes: [UInt8]) throws {
     do {
       try FileHandle.standardOutput.write(contentsOf: Data(bytes))
     } catch {
@@ -33,23 +33,23 @@ enum Terminal {
     }
   }
 
-  static func tell(_ text: String) { tell(styled: text.harmless) }
+  package static func tell(_ text: String) { tell(styled: text.harmless) }
 
   /// Writes to standard error, with the same requirements as `print(styled:)`.
-  static func tell(styled text: String) { try? FileHandle.standardError.write(contentsOf: Data(text.utf8)) }
+  package static func tell(styled text: String) { try? FileHandle.standardError.write(contentsOf: Data(text.utf8)) }
 
   /// Prints an error message.
-  static func complain(_ message: String) { tell("error: \(message)\n") }
+  package static func complain(_ message: String) { tell("error: \(message)\n") }
 }
 
 /// Whether the user has pressed Ctrl-C.
-enum Interruption {
+package enum Interruption {
   private static let requested = Atomic<Bool>(false)
 
-  static var isRequested: Bool { requested.load(ordering: .relaxed) }
+  package static var isRequested: Bool { requested.load(ordering: .relaxed) }
 
   /// From now on, SIGINT, SIGTERM and SIGHUP request a clean end. A second signal ends the process at once.
-  static func listen() {
+  package static func listen() {
     // Under nohup, SIGHUP stays ignored.
     let ignoresHangup = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
     for number in [SIGINT, SIGTERM] + (ignoresHangup ? [] : [SIGHUP]) {

@@ -61,7 +61,7 @@ package struct WorkTree: Sendable {
   private static let indifferent = [
     "Command", "FaultlineCommand", "Faultline", "FaultlineTesting", "faultline-bench", "Mutants", "Reports",
     "Pages", "Results",
-    "Transcripts",
+    "Transcripts", "Recordings", "LiveHost", "Live", "LiveProtocol", "LiveCommand",
   ]
 
   /// The name of a mutant's executable. It identifies the patch and the sources to which the patch is applied.

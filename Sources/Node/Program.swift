@@ -77,6 +77,14 @@ public protocol StoredRecord: Sendable {
   func fold(into digest: inout Digest)
 }
 
+/// A record that can be stored on a real disk.
+package protocol EncodableRecord: StoredRecord {
+  /// Takes the place of a record that cannot be read. Programs never see its content.
+  static var unreadable: Self { get }
+  func encode(into writer: inout WireWriter)
+  static func decode(from reader: inout WireReader) throws(WireError) -> Self
+}
+
 public enum StepLimits {
   /// The maximum number of message kinds of a program.
   public static let kinds = 16

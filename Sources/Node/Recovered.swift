@@ -115,3 +115,12 @@ public struct DiskLayout: Sendable {
     self.impaired = impaired
   }
 }
+
+extension StoredFile where Record: EncodableRecord {
+  /// A real file, which is read up to its first damaged record.
+  package init(_ records: ContiguousArray<Record>, from first: Int, endsInDamage: Bool) {
+    self.init(
+      endsInDamage ? records + [.unreadable] : records, from: first,
+      damagedRecords: endsInDamage ? [DamagedRecord(position: first + records.count, kind: .damaged)] : [])
+  }
+}

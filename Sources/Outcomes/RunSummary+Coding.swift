@@ -3,7 +3,7 @@ import World
 /// The members of `summary.json`, in the order of its coding keys.
 extension RunSummary: Codable {
   private enum CodingKeys: String, CodingKey {
-    case scenario, description, seed, version, verdict, digest
+    case scenario, description, seed, version, verdict, digest, live
     case notRepeatable = "not_repeatable"
     case virtualNS = "virtual_ns"
     case wallNS = "wall_ns"
@@ -20,6 +20,7 @@ extension RunSummary: Codable {
     try json.encode(verdict, forKey: .verdict)
     try json.encode(digest, forKey: .digest)
     try json.encodeIfPresent(notRepeatable, forKey: .notRepeatable)
+    try json.encodeIfPresent(live, forKey: .live)
     try json.encode(virtualNS, forKey: .virtualNS)
     try json.encode(wallNS, forKey: .wallNS)
     try json.encode(events, forKey: .events)
@@ -54,6 +55,7 @@ extension RunSummary: Codable {
     self.verdict = verdict
     try read(.description, into: &description)
     notRepeatable = try json.decodeIfPresent(String.self, forKey: .notRepeatable)
+    live = try json.decodeIfPresent(String.self, forKey: .live)
     try read(.wallNS, into: &wallNS)
     try read(.events, into: &events)
     try read(.messages, into: &messages)

@@ -22,7 +22,8 @@ package struct RunPage {
 
   package var bytes: [UInt8] {
     let words = [
-      summary.scenario, "seed \(summary.seed)", "\(HumanFormat.duration(summary.virtualNS)) of virtual time",
+      summary.scenario, "seed \(summary.seed)",
+      "\(HumanFormat.duration(summary.virtualNS)) of \(summary.live == nil ? "virtual" : "real") time",
       HumanFormat.count(summary.events, "event"), "version \(summary.version)", "digest \(summary.digest)",
     ]
     return PageFrame.page(
@@ -52,6 +53,7 @@ package struct RunPage {
     PageFrame.verdict(&html, summary.verdict.rawValue, story.headline) { html in
       if !summary.description.isEmpty { html.note("The scenario: \(summary.description)") }
       for sentence in story.why { html.element("p", sentence) }
+      if let live = summary.live { html.element("p", "This was a live run in real time: \(live).") }
       if let reason = summary.notRepeatable { html.element("p", "This run may not be repeatable: \(reason).") }
       let course = story.course
       if !course.isEmpty {

@@ -62,10 +62,7 @@ extension Message {
       writer.write(message.commit)
       writer.write(message.stamp.rawValue)
       writer.write(UInt32(message.entries.count))
-      for entry in message.entries {
-        writer.write(entry.isConfiguration ? entry.term | Entry.configurationMark : entry.term)
-        writer.write(entry.command)
-      }
+      for entry in message.entries { entry.encode(into: &writer) }
     case .appendReply(let message):
       let (tag, words) = message.result.wireWords
       writer.write(message.stamp.rawValue)
@@ -125,7 +122,7 @@ extension Message {
       var message = AppendEntries(
         term: term, previousIndex: try reader.word64(), previousTerm: try reader.word64(),
         commit: try reader.word64(), stamp: try stamp(from: &reader), entries: [])
-      for _ in 0..<(try reader.word32()) { message.entries.append(try entry(from: &reader)) }
+      for _ in 0..<(try reader.word32()) { message.entries.append(try Entry.decode(from: &reader)) }
       return .appendEntries(message)
     case 3:
       let stamp = try stamp(from: &reader)
@@ -161,17 +158,6 @@ extension Message {
       throw WireError(position: position, expected: "a round, with what a server's disk has kept")
     }
     return stamp
-  }
-
-  private static func entry(from reader: inout WireReader) throws(WireError) -> Entry {
-    let position = reader.position
-    let mark = try reader.word64()
-    let (term, command) = (mark & ~Entry.configurationMark, try reader.string())
-    guard mark != term else { return Entry(term: term, command: command) }
-    guard let configuration = Configuration(bytes: command) else {
-      throw WireError(position: position, expected: "a configuration that a group may have")
-    }
-    return Entry(term: term, configuration: configuration)
   }
 
   private static func installSnapshot(
@@ -267,5 +253,23 @@ extension AppendReply.Result {
     case 2: self = .stale
     default: return nil
     }
+  }
+}
+
+extension Entry {
+  package func encode(into writer: inout WireWriter) {
+    writer.write(isConfiguration ? term | Self.configurationMark : term)
+    withCommand { writer.write($0) }
+  }
+
+  package static func decode(from reader: inout WireReader) throws(WireError) -> Entry {
+    let position = reader.position
+    let mark = try reader.word64()
+    let (term, command) = (mark & ~Entry.configurationMark, try reader.string())
+    guard mark != term else { return Entry(term: term, command: command) }
+    guard let configuration = Configuration(bytes: command) else {
+      throw WireError(position: position, expected: "a configuration that a group may have")
+    }
+    return Entry(term: term, configuration: configuration)
   }
 }

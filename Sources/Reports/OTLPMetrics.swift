@@ -19,7 +19,7 @@ package enum OTLPMetrics {
           write(series, samples: Array(metrics.times.indices[start...].prefix(TelemetrySource.itemsPerLine)), &json)
           { json, sample in
             json.member("attributes", labels)
-            json.member("startTimeUnixNano", quoted: Instant.zero.unixNanoseconds)
+            json.member("startTimeUnixNano", quoted: source.start.unixNanoseconds)
             json.member("timeUnixNano", quoted: metrics.times[sample].unixNanoseconds)
             guard series.histograms.isEmpty else { return write(series.histograms[sample], &json) }
             let value = series.values[sample]

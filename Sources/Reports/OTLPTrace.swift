@@ -53,7 +53,9 @@ package final class OTLPTrace {
     if case .exception(let reason) = span.status {
       notes.append(.exception(type: "process ended", message: "\(reason)"))
     }
-    json.elements { writeHead(of: span, events.first?.name ?? type.name, type.kind, &$0) }
+    var name = events.first?.name ?? type.name
+    for case .name(let other) in notes { name = other }
+    json.elements { writeHead(of: span, name, type.kind, &$0) }
     if span.context.extras.contains(.traceState) { json.member("traceState", settings.traceState.header) }
     json.array("attributes") { json in
       writeAttributes(of: span, type, &json)

@@ -45,7 +45,7 @@ package enum OpenMetricsText {
     ]
   }
 
-  package static func file(_ source: TelemetrySource) -> [UInt8] {
+  package static func file(_ source: TelemetrySource, hasTimes: Bool = true) -> [UInt8] {
     let metrics = source.recording.metrics
     var text = TextBytes()
     text.reserve(metrics.series.reduce(8) { $0 + ($1.values.count + $1.histograms.count * 19) * 180 })
@@ -60,8 +60,10 @@ package enum OpenMetricsText {
         for row in rows.indices {
           text.append(text: prefixes[row])
           rows[row].write(sample: sample, into: &text)
-          text.append(" ")
-          text.append(seconds: time.unixNanoseconds)
+          if hasTimes {
+            text.append(" ")
+            text.append(seconds: time.unixNanoseconds)
+          }
           if let exemplar, row == bucket { write(exemplar, &text) }
           text.append("\n")
         }

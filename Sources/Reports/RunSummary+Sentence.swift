@@ -22,6 +22,7 @@ extension RunSummary {
 
   private var passed: String {
     switch expectations.count {
+    case 1... where expectations.allSatisfy({ $0.name.hasPrefix("replay of ") }): "was repeated as it was recorded"
     case 0: "passed: no invariant was violated"
     case 1: "held its expectation"
     default: "held all \(HumanFormat.count(UInt64(expectations.count), "expectation"))"

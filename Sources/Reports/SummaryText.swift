@@ -165,6 +165,7 @@ package struct Page {
     if summary.wallNS > 0, summary.virtualNS > summary.wallNS {
       cost += " (\(HumanFormat.rate(Double(summary.virtualNS) / Double(summary.wallNS)))×)"
     }
+    if let live = summary.live { cost = "\(HumanFormat.duration(summary.virtualNS)) real, \(live)" }
     labelled("time", [Piece("\(cost)\u{A0}· \(HumanFormat.count(summary.events, "event"))")])
     labelled("digest", [Piece(summary.digest, .faint)], copied: true)
     if let reason = summary.notRepeatable { labelled("repeatable", [Piece("perhaps not: \(reason)", .strong)]) }

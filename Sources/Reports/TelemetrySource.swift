@@ -1,3 +1,4 @@
+import Primitives
 import Telemetry
 import World
 
@@ -10,6 +11,8 @@ package struct TelemetrySource: Sendable {
   /// The seed and the beginning of the digest, as in the name of the run's folder.
   private let run: String
   private let version: String
+  /// When the counters were zero.
+  private(set) var start = Instant.zero
 
   /// The maximum number of spans or data points in a line of OTLP.
   package static let itemsPerLine = 512
@@ -21,6 +24,16 @@ package struct TelemetrySource: Sendable {
   ) {
     (self.recording, self.settings, self.nodes) = (recording, settings, nodes)
     (self.scenario, self.run, self.version) = (scenario, run, version)
+  }
+
+  /// The telemetry of a live node, which has the name of its cluster in the place of a scenario's.
+  package init(
+    _ traces: Traces, _ metrics: SampledMetrics, nodes: [String], cluster: String, version: String, since: Instant
+  ) {
+    var recording = Recording(processes: nodes)
+    (recording.traces, recording.metrics) = (traces, metrics)
+    self.init(recording, nodes: nodes.count, scenario: cluster, run: "live", version: version)
+    start = since
   }
 
   /// OpenTelemetry's `service.name` and `service.instance.id`, which are `job` and `instance` in Prometheus.

@@ -1,11 +1,11 @@
 import Language
 
 #if canImport(Glibc)
-  import Glibc
+import Glibc
 #elseif canImport(Musl)
-  import Musl
+import Musl
 #elseif canImport(Darwin)
-  import Darwin
+import Darwin
 #endif
 
 /// Reads and checks the text of a file. It must be UTF-8 of at most 1 MiB, without YAML directives and characters that
@@ -44,18 +44,18 @@ package enum SourceText {
 
   private static func systemRead(_ descriptor: Int32, _ buffer: UnsafeMutableRawBufferPointer) -> Int {
     #if canImport(Glibc)
-      Glibc.read(descriptor, buffer.baseAddress, buffer.count)
+    Glibc.read(descriptor, buffer.baseAddress, buffer.count)
     #elseif canImport(Musl)
-      Musl.read(descriptor, buffer.baseAddress, buffer.count)
+    Musl.read(descriptor, buffer.baseAddress, buffer.count)
     #else
-      Darwin.read(descriptor, buffer.baseAddress, buffer.count)
+    Darwin.read(descriptor, buffer.baseAddress, buffer.count)
     #endif
   }
 
   private static func lastError() -> String { String(cString: strerror(errno)) }
 
   /// - Throws: an error if there are too many bytes, or at the first one that is not allowed.
-  static func checked(bytes: some Collection<UInt8>, file: String) throws(ScenarioError) -> String {
+  package static func checked(bytes: some Collection<UInt8>, file: String) throws(ScenarioError) -> String {
     guard bytes.count <= limit else {
       throw ScenarioError(
         at: Place(file: file), "the file has more than 1 MiB; a scenario has at most 1,048,576 bytes")

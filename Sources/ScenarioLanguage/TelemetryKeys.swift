@@ -141,13 +141,13 @@ extension Sampler {
 }
 
 extension Format<Sampler> {
-  fileprivate static let sampler = Format(read: Sampler.init, write: \.text, schema: Sampler.schema)
+  package static let sampler = Format(read: Sampler.init, write: \.text, schema: Sampler.schema)
 }
 
 extension Format<[Propagator]> {
   private static let words = Propagator.allCases.map(\.rawValue) + ["none"]
 
-  fileprivate static let propagators = Format(
+  package static let propagators = Format(
     read: { field throws(ScenarioError) in
       var all: [Propagator] = []
       for element in try field.oneOrMore(alternatives(words)) {

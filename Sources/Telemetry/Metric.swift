@@ -14,6 +14,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
   case meshConnectivity, meshSuspects, mapekUsage, mapekCycleDuration, mapekAnomalies, mapekActions,
     mapekIncidentsOpen, timeToDetect, timeToRecover
   case crdtSyncs, crdtSyncDuration, crdtChanges, crdtSize
+  case requestDuration, refusals, connectionsOpen, spansDropped
 
   public enum Kind: String, Sendable {
     case counter, gauge, histogram
@@ -147,6 +148,14 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .crdtSyncDuration:
       ("crdt_sync_duration_seconds", .histogram, [], "The time from sending changes to their acknowledgment.")
     case .crdtChanges: ("crdt_changes", .gauge, [], "Changes that the replica knows.")
+    case .requestDuration:
+      (
+        "request_duration_seconds", .histogram, ["method", "status"],
+        "Live nodes only: the duration of calls of the API."
+      )
+    case .refusals: ("refusals", .counter, ["reason"], "Live nodes only: refused connections, calls and messages.")
+    case .connectionsOpen: ("connections_open", .gauge, [], "Live nodes only: accepted connections that are open.")
+    case .spansDropped: ("spans_dropped", .counter, [], "Live nodes only: spans that could not be exported.")
     case .crdtSize: ("crdt_state_size_bytes", .gauge, [], "The encoded size of the replica's state.")
     }
   }

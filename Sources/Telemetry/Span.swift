@@ -125,6 +125,8 @@ public struct Traces: Hashable, Sendable {
   public enum Note: Hashable, Sendable {
     case attribute(StaticText, AttributeValue)
     case link(TraceContext)
+    /// Replaces the name of the span's type.
+    case name(StaticText)
     case exception(type: String, message: String)
   }
 

@@ -8,6 +8,7 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
   case restart, reroute, throttle, failover, quarantine, release
   case sync, merge
   case violation
+  case request
 
   /// The relation of a span to its parent's work. The numbers are those of OTLP's SpanKind.
   public enum Kind: UInt8, Sendable {
@@ -129,6 +130,11 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
     case .merge:
       Definition(
         "crdt.merge", kind: .server, method: "Sync", "A replica merges what it has received, until that is durable."
+      )
+    case .request:
+      Definition(
+        "request", kind: .server,
+        "Live nodes only: a call of the API. The span has the name and the attributes that the semantic conventions give it, such as `POST /v1/put`."
       )
     case .violation:
       Definition(

@@ -153,6 +153,12 @@ package enum EventRecording: Sendable {
     touch(process)
   }
 
+  /// A real message has never arrived, and it is not known when it was lost.
+  mutating func loseWhenSent(_ message: UInt32, _ reason: DropReason) {
+    currentMessage = message
+    end(.lost(reason), in: trace.messages[Int(message) - 1].sentIn)
+  }
+
   // MARK: Operations
 
   @usableFromInline mutating func beginOperation(_ number: UInt64) {

@@ -34,7 +34,7 @@ struct TelemetryBenchmark: BenchmarkGroup {
     case rows[2]: cost(row, scenario, TelemetryPlan(scenario, spans: false), options)
     case rows[3]: try speed(row, scenario, OTLPTrace.lines, options)
     case rows[4]: try speed(row, scenario, OTLPMetrics.lines, options)
-    default: try speed(row, scenario, OpenMetricsText.file, options)
+    default: try speed(row, scenario, { OpenMetricsText.file($0) }, options)
     }
   }
 

@@ -21,7 +21,8 @@ struct DocumentTests {
     for block in blocks { #expect(code.contains { $0.contains(block) }, "\(block)") }
   }
 
-  @Test("Every public declaration of the library has a comment", arguments: ["Faultline", "FaultlineTesting"])
+  @Test(
+    "Every public declaration of the library has a comment", arguments: ["Faultline", "FaultlineTesting", "Live"])
   func comments(module: String) throws {
     // Their comments are in the protocol.
     let inherited = ["init(stringLiteral", "provideScope", "var description", "let description"]

@@ -48,6 +48,12 @@ struct HouseTests {
       "Yardsticks": experiments.union(["RaftKVProgram", "ScenarioLanguage", "Experiments", "Reports", "Results"]),
       "Mutants": ["Primitives", "Experiments"],
       "Faultline": experiments.union(["HostedProgram", "ScenarioLanguage", "Experiments", "Reports", "Pages"]),
+      "Recordings": experiments.union(["RaftKVProgram", "ScenarioLanguage", "Experiments"]),
+      "LiveHost": experiments.union(["RaftKVProgram", "Reports", "Recordings"]),
+      "Live": experiments.union([
+        "Raft", "RaftKVProgram", "ScenarioLanguage", "Experiments", "Reports", "Observability", "Recordings",
+        "LiveHost",
+      ]),
       "FaultlineTesting": ["Faultline"],
     ]
     for each in protocols where allowed[each] == nil { allowed[each] = ["Primitives"] }

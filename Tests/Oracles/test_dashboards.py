@@ -29,9 +29,9 @@ def tool(*words, input=None):
 
 
 def documented(mark):
-    """The names in a table of the documentation, which is generated from the program's lists."""
+    """The names in a table of the documentation, which is generated from the program's lists. Tests/Live has those of live nodes."""
     table = (ROOT / "docs/telemetry.md").read_text().split(f"<!-- {mark} -->")[1].split("\n\n")[0]
-    return set(re.findall(r"^\| `([^`]+)`", table, re.M))
+    return set(re.findall(r"^\| `([^`]+)`(?!.*Live nodes only)", table, re.M))
 
 
 @pytest.fixture(scope="module")

@@ -4,29 +4,35 @@ import Foundation
 import Primitives
 import Telemetry
 
-/// Sends batches over OTLP/HTTP with JSON. `curl` makes the requests, and so provides TLS and proxies.
+/// Sends batches over OTLP, with retries. By default `curl` posts them as JSON, and so provides TLS and proxies.
 ///
 /// Source: OTLP 1.x, "OTLP/HTTP Response", "OTLP/HTTP Throttling" and "OTLP/HTTP Connection".
-package struct OTLPExporter {
+package struct OTLPExporter: Sendable {
   /// A receiver's answer to a batch that it has accepted as a whole or in part.
-  package struct Receipt {
+  package struct Receipt: Sendable {
     package let rejected: Int
     /// The reason for the rejections, or a warning; empty if there is none.
     package let message: String
+
+    package init(rejected: Int, message: String) { (self.rejected, self.message) = (max(0, rejected), message) }
   }
 
-  private enum Attempt {
+  package enum Attempt: Sendable {
     case accepted(Receipt)
     /// `delay`: the seconds after which the receiver wants the next attempt.
     case failed(String, isTemporary: Bool, delay: Double? = nil)
   }
 
+  /// Makes one attempt to send a request, which it gets as JSON.
+  package typealias Transport = @Sendable ([UInt8], OTLPFile.Signal, OTLPExporter) throws -> Attempt
+
   private static let retryableStatuses = [429, 502, 503, 504]
   /// curl's exit codes for: no connection, a partial answer, a timeout, no answer, and errors in sending and receiving.
   private static let retryableExits: [Int32?] = [7, 18, 28, 52, 55, 56]
 
-  private let curl: ExternalTool
-  private let endpoint: String
+  private let transport: Transport
+  private let isInterrupted: @Sendable () -> Bool
+  package let endpoint: String
   /// Of several with the same name, the last one is sent.
   package var headers: Headers = []
   package var compresses = true
@@ -35,21 +41,21 @@ package struct OTLPExporter {
   package var retriesFor = Nanoseconds.seconds(60)
 
   /// - Parameter endpoint: the URL to which `/v1/traces` and `/v1/metrics` are appended.
-  package init(endpoint: String, isInterrupted: @escaping @Sendable () -> Bool) throws {
-    curl = try ExternalTool("curl", advice: "install it to send OTLP", isInterrupted: isInterrupted)
+  package init(endpoint: String, transport: Transport? = nil, isInterrupted: @escaping @Sendable () -> Bool) {
+    self.isInterrupted = isInterrupted
+    self.transport = transport ?? { try $2.post($0, to: "\($2.endpoint)/v1/\($1.rawValue)") }
     self.endpoint = endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint
   }
 
   /// Sends a batch, and repeats that with exponential backoff while it fails for a temporary reason.
   ///
   /// - Parameter warn: is told of each failure that is followed by another attempt.
-  package func send(_ batch: OTLPFile.Batch, _ signal: OTLPFile.Signal, warn: (String) -> Void) throws -> Receipt {
+  package func send(_ json: [UInt8], _ signal: OTLPFile.Signal, warn: (String) -> Void) throws -> Receipt {
     let url = "\(endpoint)/v1/\(signal.rawValue)"
-    let body = compresses ? Gzip.compressed(batch.bytes) : batch.bytes
     let deadline = ContinuousClock.now + .nanoseconds(retriesFor.count)
     var backoff = 0.5
     while true {
-      switch try post(body, to: url) {
+      switch try transport(json, signal, self) {
       case .accepted(let receipt): return receipt
       case .failed(let reason, let isTemporary, let delay):
         let left = (deadline - .now) / .seconds(1)
@@ -60,7 +66,7 @@ package struct OTLPExporter {
         }
         warn("\(url): \(reason); trying again in \(HumanFormat.duration(Int64(pause * 1e9)))")
         while ContinuousClock.now < next {
-          if curl.isInterrupted() { throw Run.Interrupted() }
+          if isInterrupted() { throw Run.Interrupted() }
           usleep(20_000)
         }
         backoff = min(backoff * 2, 30)
@@ -68,7 +74,9 @@ package struct OTLPExporter {
     }
   }
 
-  private func post(_ body: [UInt8], to url: String) throws -> Attempt {
+  private func post(_ json: [UInt8], to url: String) throws -> Attempt {
+    let curl = try ExternalTool("curl", advice: "install it to send OTLP", isInterrupted: isInterrupted)
+    let body = compresses ? Gzip.compressed(json) : json
     // The headers are in a file, because other users can see a token among the arguments.
     let own: Headers = [
       ("Content-Type", "application/json"), ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
@@ -94,8 +102,14 @@ package struct OTLPExporter {
     let parts = response.split(separator: "\r\n\r\n", maxSplits: 1, omittingEmptySubsequences: false)
     let (head, body) = (parts[0], parts.dropFirst().joined().trimmingCharacters(in: .whitespacesAndNewlines))
     let status = head.firstMatch(of: /\s(\d{3})/).flatMap { Int($0.output.1) } ?? 0
-    let json = (try? JSONSerialization.jsonObject(with: Data(body.utf8))) as? [String: Any]
     if (100..<200).contains(status) { return read(response: parts.dropFirst().joined()) }
+    return read(
+      status: status, retryAfter: head.firstMatch(of: /(?im)^retry-after: *(.+)/).map { String($0.output.1) }, body)
+  }
+
+  /// Interprets an HTTP response whose body is JSON or text.
+  package static func read(status: Int, retryAfter: String?, _ body: String) -> Attempt {
+    let json = (try? JSONSerialization.jsonObject(with: Data(body.utf8))) as? [String: Any]
     guard (200..<300).contains(status) else {
       let message = (json?["message"] as? String ?? body).prefix(300).split(whereSeparator: \.isNewline).joined(
         separator: " ")
@@ -103,14 +117,14 @@ package struct OTLPExporter {
       return .failed(
         "the receiver answered \(status)" + (message.isEmpty ? "" : " (\(message))") + hint,
         isTemporary: retryableStatuses.contains(status),
-        delay: head.firstMatch(of: /(?im)^retry-after: *(.+)/).flatMap { delay(String($0.output.1)) })
+        delay: retryAfter.flatMap(delay))
     }
     guard body.isEmpty || json != nil else {
       return .failed("the answer is not JSON; expected that of an OTLP receiver", isTemporary: false)
     }
     let partial = json?["partialSuccess"] as? [String: Any] ?? [:]
     let rejected = (partial["rejectedSpans"] ?? partial["rejectedDataPoints"]).flatMap { Int("\($0)") }
-    return .accepted(Receipt(rejected: max(0, rejected ?? 0), message: partial["errorMessage"] as? String ?? ""))
+    return .accepted(Receipt(rejected: rejected ?? 0, message: partial["errorMessage"] as? String ?? ""))
   }
 
   /// Reads seconds or a date (RFC 9110, section 10.2.3).

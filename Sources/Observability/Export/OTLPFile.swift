@@ -10,14 +10,14 @@ package struct OTLPFile {
     /// What is counted.
     package var item: String { self == .traces ? "span" : "data point" }
     var file: String { self == .traces ? OTLPTrace.name : OTLPMetrics.name }
-    fileprivate var opening: [UInt8] {
+    package var opening: [UInt8] {
       Array((self == .traces ? #"{"resourceSpans":["# : #"{"resourceMetrics":["#).utf8)
     }
   }
 
   /// The body of one request.
   package struct Batch {
-    var bytes: [UInt8]
+    package var bytes: [UInt8]
     package var items: Int
   }
 

@@ -2,7 +2,7 @@ import Primitives
 import Telemetry
 
 /// The current value of every series, and its samples so far.
-struct MetricRegistry: Sendable {
+package struct MetricRegistry: Sendable {
   private(set) var sampled = SampledMetrics()
   /// In the order of `sampled.series`. A sample is the sum of what was added so far and what was read for it.
   private var current: [(added: Int64, read: Int64, histogram: Histogram?)] = []
@@ -14,24 +14,24 @@ struct MetricRegistry: Sendable {
   private let limit: Int
   private let empty: Histogram
 
-  init(_ settings: TelemetrySettings, names: [String]) {
+  package init(_ settings: TelemetrySettings, names: [String]) {
     (self.names, limit) = (names, settings.seriesLimit)
     empty = Histogram(isExponential: settings.histogramsAreExponential)
   }
 
-  mutating func add(_ key: SeriesKey, _ count: Int64, of process: Int?) {
+  package mutating func add(_ key: SeriesKey, _ count: Int64, of process: Int?) {
     let place = place(of: key, process)
     current[place].added &+= count
   }
 
   /// Gives a series its value for the next sample. If it gets none, as when its process is down, the sample is 0. The
   /// series continues, since monitoring tools show the last value of one that ends for several more minutes.
-  mutating func read(_ key: SeriesKey, _ value: Int64, of process: Int?) {
+  package mutating func read(_ key: SeriesKey, _ value: Int64, of process: Int?) {
     let place = place(of: key, process)
     current[place].read &+= value
   }
 
-  mutating func observe(
+  package mutating func observe(
     _ key: SeriesKey, _ duration: Nanoseconds, of process: Int?, exemplar span: TraceContext?, at now: Instant
   ) {
     let place = place(of: key, process)
@@ -85,5 +85,15 @@ struct MetricRegistry: Sendable {
     }
     sampled.series.append(series)
     current.append((0, 0, isHistogram ? empty : nil))
+  }
+
+  /// Takes a sample, and forgets all earlier ones. This is for processes that run without an end.
+  package mutating func latest(at time: Instant) -> SampledMetrics {
+    sampled.times = []
+    for place in sampled.series.indices {
+      (sampled.series[place].values, sampled.series[place].histograms) = ([], [])
+    }
+    sample(at: time)
+    return sampled
   }
 }

@@ -1,0 +1,111 @@
+#if Live
+import Foundation
+import HTTPTypes
+import Hummingbird
+import NIOCore
+
+/// The HTTP API and the web page of a job queue.
+package struct TeamService: Sendable {
+  private let queue: JobQueue
+  private let token: Token?
+  private let gate = Gate(limit: 500) { _ in }
+
+  package init(_ queue: JobQueue, token: Token?) { (self.queue, self.token) = (queue, token) }
+
+  package func run(on address: Address, until shouldStop: @escaping @Sendable () -> Bool) async throws {
+    let lifetime = Lifetime()
+    log("starting", ["url": "http://\(address)/"])
+    lifetime.start(
+      { try await router().serve(on: address, gate) }, { try await queue.startJobs() })
+    try await lifetime.wait(until: shouldStop)
+    await queue.stop()
+  }
+
+  private func router() -> Router<ChannelContext> {
+    let router = Router(context: ChannelContext.self)
+    router.add(middleware: Admission(token: token, gate: gate))
+    router.add(middleware: FileMiddleware(queue.folder, urlBasePath: "/files"))
+    router.get("/") { _, _ in Response(PackageResources.service_html, "text/html; charset=utf-8") }
+    router.get("/jobs") { request, _ in
+      Response(
+        json: try await queue.jobs(before: request.uri.queryParameters.get("before", as: Int64.self) ?? .max))
+    }
+    router.post("/jobs") { request, _ in
+      guard let body = try await request.bytes(limit: 256 << 10) else {
+        throw LiveError(.tooLarge, "a job has at most 256 KiB")
+      }
+      guard let submission = try? JSONDecoder().decode(JobQueue.Submission.self, from: Data(body)) else {
+        throw LiveError(
+          .invalidArgument,
+          "expected JSON with the texts scenario, and optionally kind (run, sweep or live) and seeds")
+      }
+      return Response(json: try await queue.submit(submission), status: 201)
+    }
+    router.get("/jobs/:id") { _, context in
+      try Self.found(await queue.job(context.parameters.require("id", as: Int64.self)))
+    }
+    router.post("/jobs/:id/cancel") { _, context in
+      try Self.found(await queue.cancel(context.parameters.require("id", as: Int64.self)))
+    }
+    router.get("/events") { _, _ in events() }
+    return router
+  }
+
+  private static func found(_ job: Job?) throws -> Response {
+    guard let job else { throw HTTPError(.notFound, message: "there is no such job") }
+    return Response(json: job)
+  }
+
+  /// Server-sent events: first the latest jobs, and then each job that changes.
+  private func events() -> Response {
+    let body = ResponseBody { writer in
+      var sent: [Job] = []
+      for round in 0... {
+        let jobs = try await queue.jobs()
+        let changes = jobs.reversed().filter { !sent.contains($0) }.flatMap {
+          "data: ".utf8 + $0.json + "\n\n".utf8
+        }
+        // A comment keeps the connection open, and shows whether the client is still there.
+        if !changes.isEmpty || round % 25 == 0 { try await writer.write(ByteBuffer(bytes: changes + ":\n\n".utf8)) }
+        sent = jobs
+        try await Task.sleep(for: .milliseconds(200))
+      }
+    }
+    return Response(
+      status: .ok, headers: [.contentType: "text/event-stream", .cacheControl: "no-store"], body: body)
+  }
+
+  private struct Admission: RouterMiddleware {
+    let token: Token?
+    let gate: Gate
+
+    func handle(
+      _ request: Request, context: ChannelContext, next: (Request, ChannelContext) async throws -> Response
+    ) async throws -> Response {
+      if let token, !token.accepts(request.headers[.authorization]) {
+        var response = Response(
+          LiveError(.unauthenticated, "the token is missing or wrong; a browser gives it as the password"))
+        response.headers[.wwwAuthenticate] = "Basic realm=\"Faultline\""
+        return response
+      }
+      // A browser also sends a stored password with the requests of other sites.
+      let (host, origin) = (request.head.authority, request.headers[.origin])
+      guard token == nil ? isLocal(host: host, origin: origin) : origin?.hasSuffix("://\(host ?? "")") ?? true
+      else {
+        return Response(LiveError(.permissionDenied, "the request comes from another site"))
+      }
+      gate.keep(context.channel)
+      // The library gives a wrong length for a range beyond the end of a file.
+      var head = request.head
+      head.headerFields[.range] = nil
+      do {
+        var response = try await next(Request(head: head, body: request.body), context)
+        if request.uri.path.hasSuffix(".txt") || request.uri.path.hasSuffix(".yaml") {
+          response.headers[.contentType] = "text/plain; charset=utf-8"
+        }
+        return response
+      } catch let error as LiveError { return Response(error) }
+    }
+  }
+}
+#endif

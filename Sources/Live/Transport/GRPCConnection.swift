@@ -1,0 +1,94 @@
+#if Live
+import GRPCCore
+import GRPCNIOTransportHTTP2Posix
+import LiveHost
+import NIOCore
+import Primitives
+import SwiftProtobuf
+import Synchronization
+
+/// Passes gRPC messages as bytes, so that both transports share the code that decodes them and counts malformed ones.
+struct RawCodec: MessageSerializer, MessageDeserializer {
+  func serialize<Bytes: GRPCContiguousBytes>(_ message: [UInt8]) -> Bytes { Bytes(message) }
+  func deserialize<Bytes: GRPCContiguousBytes>(_ bytes: Bytes) -> [UInt8] { bytes.withUnsafeBytes { Array($0) } }
+}
+
+/// One HTTP/2 connection. Batches are pipelined on a stream.
+final class GRPCConnection: Connection {
+  private typealias Transport = HTTP2ClientTransport.Posix
+
+  private let client: GRPCClient<Transport>
+  private let task: Task<Void, any Error>
+  private let metadata: Metadata
+
+  convenience init(to address: Address, name: String, _ credentials: Credentials) throws {
+    let security = credentials.tls.map { tls in
+      Transport.TransportSecurity.mTLS(
+        certificateChain: [.bytes(tls.certificate, format: .pem)], privateKey: .bytes(tls.key, format: .pem)
+      ) { $0.trustRoots = .certificates([.bytes(tls.authority, format: .pem)]) }
+    }
+    try self.init(
+      to: address, name: name, security ?? .plaintext,
+      credentials.token.map { ["authorization": .string($0.header)] } ?? [:])
+  }
+
+  /// - Parameter name: the name that the server's certificate must have; nil for the host.
+  init(
+    to address: Address, name: String? = nil, _ security: HTTP2ClientTransport.Posix.TransportSecurity = .plaintext,
+    _ metadata: Metadata = [:]
+  ) throws {
+    var config = Transport.Config.defaults
+    config.http2.authority = name
+    config.compression.enabledAlgorithms = .gzip
+    // Batches already collect what is sent together.
+    config.connection.flushCoalescing = nil
+    let client = GRPCClient(
+      transport: try Transport(
+        target: .dns(host: address.host, port: address.port), transportSecurity: security, config: config))
+    (self.client, self.metadata) = (client, metadata)
+    task = Task { try await client.runConnections() }
+  }
+
+  func close() { task.cancel() }
+
+  private static let options = {
+    var options = CallOptions.defaults
+    options.waitForReady = false
+    (options.maxRequestMessageBytes, options.maxResponseMessageBytes) = (
+      NodeConfiguration.batchLimit, NodeConfiguration.batchLimit
+    )
+    return options
+  }()
+
+  func call<Response: Message>(_ method: Method, _ request: some Message, timeout: Nanoseconds) async throws
+    -> Response
+  {
+    try Response(serializedBytes: await call(method.descriptor, request.serializedBytes(), timeout: timeout))
+  }
+
+  func call(_ method: MethodDescriptor, _ request: [UInt8], timeout: Nanoseconds, compresses: Bool = false)
+    async throws -> [UInt8]
+  {
+    var options = Self.options
+    (options.timeout, options.compression) = (timeout.duration, compresses ? .gzip : nil)
+    return try await client.unary(
+      request: ClientRequest(message: request, metadata: metadata), descriptor: method, serializer: RawCodec(),
+      deserializer: RawCodec(), options: options
+    ) { try $0.message }
+  }
+
+  func exchange(
+    patience: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
+  ) async throws {
+    let request = StreamingClientRequest<[UInt8]>(metadata: metadata) { writer in
+      try await produce { try await writer.write($0) }
+    }
+    try await client.bidirectionalStreaming(
+      request: request, descriptor: Method.exchange.descriptor, serializer: RawCodec(), deserializer: RawCodec(),
+      options: Self.options
+    ) { response in
+      for try await bytes in response.messages { try receive(bytes) }
+    }
+  }
+}
+#endif

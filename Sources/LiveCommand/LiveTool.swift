@@ -1,0 +1,63 @@
+#if Live
+import ArgumentParser
+import Faultline
+import FaultlineCommand
+import Foundation
+import Live
+import LiveHost
+
+/// The command line of `faultline-live`.
+struct LiveTool: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "faultline-live",
+    abstract: "Run the simulated key-value store as real processes, use it, and test it with the same scenarios.",
+    discussion: """
+      Exit codes: 0 success · 1 a violation, or a key that is absent or has another value · 2 inconclusive · 64 usage · \
+      65 bad input · 69 unavailable, and nothing was changed · 74 input or output failed · 75 the outcome is unknown · \
+      77 not permitted · 130 interrupted.
+      """,
+    version: Version.text,
+    subcommands: [
+      InitCluster.self, RunNode.self, KVCommand.self, RunLive.self, Parity.self, Bench.self, Serve.self,
+      Export.self, ListKeys.self,
+    ])
+
+  static func start() async {
+    prepareProcess()
+    guard getenv(JobQueue.simulatorVariable) == nil else { return await FaultlineTool.main() }
+    do {
+      var command = try await asyncParseAsRoot(nil)
+      if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
+    } catch {
+      exit(
+        withError: ExitCode.reporting(exitCode(of: error).map { CommandError($0, "\(error)") } ?? error) ?? error)
+    }
+  }
+
+  private static func exitCode(of error: any Error) -> ExitCode? {
+    switch (error as? LiveError)?.code {
+    case nil: error is StorageError ? .inputOutput : nil
+    case .invalidArgument, .tooLarge, .conflict: .badInput
+    case .unauthenticated, .permissionDenied: ExitCode(77)
+    case .notLeader, .unavailable, .overloaded: .missingTool
+    case .deadlineExceeded, .connectionLost, .sessionExpired: ExitCode(75)
+    }
+  }
+}
+
+extension TransportKind: ExpressibleByArgument {}
+extension OTLPProtocol: ExpressibleByArgument {}
+extension LiveClient.Consistency: ExpressibleByArgument {}
+
+extension Address: ExpressibleByArgument {
+  package init?(argument: String) { self.init(argument) }
+}
+
+struct TransportOptions: ParsableArguments {
+  @Option(help: "The protocol between the processes. http2 implies --tls.")
+  var transport = TransportKind.grpc
+
+  @Flag(help: "Use mutual TLS, with new certificates.")
+  var tls = false
+}
+#endif

@@ -1,0 +1,9 @@
+import Foundation
+
+#if Live
+await LiveTool.start()
+#else
+FileHandle.standardError.write(
+  Data("error: this program was built without the trait Live; build it with --traits Live\n".utf8))
+exit(69)
+#endif

@@ -1,0 +1,103 @@
+"""Scenarios on real processes, and the replay of recordings."""
+
+import json
+import pathlib
+import re
+import signal
+import struct
+import subprocess
+
+from conftest import FAULTLINE, LIVE, ROOT, background, command, eventually, frame
+
+SCENARIO = "scenarios/live/one-minute.yaml"
+
+
+def run(out, *options, **settings):
+    done = command("run", SCENARIO, "--out", out, "--format", "json", *options, *(f"--set={key}={value}" for key, value in settings.items()))
+    assert done.stdout, done.stderr
+    return done, json.loads(done.stdout)
+
+
+def test_one_minute_of_faults(tmp_path, transport):
+    done, summary = run(tmp_path, "--transport", transport)
+    assert done.returncode == 0, (summary["expectations"], summary["faults"])
+    assert summary["operations"]["ok"] > 500 and summary["marks"]["snapshot_installed"] > 0
+    folder = pathlib.Path(summary["artifacts"])
+    assert command("check", folder / "history.jsonl", program=FAULTLINE).returncode == 0
+    assert summary["digest"] in command("replay", folder, program=FAULTLINE).stdout
+    page = (folder / "report.html").read_bytes()
+    assert command("report", folder, program=FAULTLINE).returncode == 0 and (folder / "report.html").read_bytes() == page
+    assert [path.name for path in tmp_path.iterdir()] == ["one-minute"]
+
+
+def test_stale_reads_of_real_nodes_are_found(tmp_path):
+    # An isolated leader answers reads alone, until each client has found the new leader by the timeout of a write.
+    done, _ = run(
+        tmp_path, duration="20s", expect="[linearizable]",
+        cluster="{nodes: 3, program: raft-kv, raft: {check_quorum: false, election_timeout: 500ms..1s}}",
+        workload="{clients: 4, rate: 40/s, mix: {put: 5%, get: 95%}, keys: 1, reads: local, timeout: 6s, retry: {timeout: 3s}}",
+        faults="[{at: 5s, for: 6s, partition: {isolate: leader}}, {at: 13s, for: 6s, partition: {isolate: leader}}]")
+    assert done.returncode == 1 and list(tmp_path.glob("*/*/linearizability.txt"))
+
+
+def test_more_reads_than_a_node_admits_at_once_are_repeated(tmp_path):
+    workload = "{clients: 1, think: 1h, in_flight: 700, mix: {get: 100%}, start: 4s, timeout: 20s, retry: {timeout: 10s}}"
+    _, summary = run(tmp_path, duration="12s", cluster="{nodes: 1, program: raft-kv}", faults="[]", workload=workload, expect="[safety]")
+    assert summary["operations"]["ok"] == 700
+
+
+def test_a_run_that_leaves_a_fault_out_says_so_and_does_not_pass(tmp_path):
+    fault = "[{at: 1s, clock: {nodes: n1, step: 5s}}]"
+    done, summary = run(tmp_path, duration="4s", faults=fault, expect="[safety]", **{"workload.stop": "4s"})
+    assert done.returncode == 2 and "leaves out `clock` faults" in done.stderr
+    assert summary["expectations"][-1]["name"] == "left_out"
+
+
+def test_an_interruption_leaves_no_process_and_no_file(tmp_path):
+    def nodes():
+        return subprocess.run(["pgrep", "-f", f"node --config {tmp_path}"], capture_output=True).stdout.split()
+
+    for number, code in ((signal.SIGINT, 130), (signal.SIGKILL, -9)):
+        process = background("run", ROOT / SCENARIO, "--out", tmp_path / number.name, log=tmp_path / "log")
+        eventually(lambda: len(nodes()) == 4)
+        process.send_signal(number)
+        assert process.wait(60) == code
+        eventually(lambda: not nodes())
+    assert not list((tmp_path / "SIGINT").iterdir())
+
+
+def test_a_recording_is_repeated_to_the_digest_of_its_node(make, tmp_path):
+    def replay(path):
+        return command("replay", path, "--out", tmp_path / "runs", program=FAULTLINE)
+
+    cluster = make(record="inputs").start()
+    cluster.call("Put", key=b"a", value=b"first")
+    cluster.stop(2)
+    cluster.start(2)
+    assert cluster.kv("put", "a", "second").returncode == 0
+    assert [cluster.stop(node, signal.SIGTERM) for node in (1, 2, 3)] == [0, 0, 0]
+    digests = [re.search(r"digest=(\w+)", cluster.log(node))[1] for node in (1, 2, 3)]
+    output = replay(cluster.folder / "inputs").stdout
+    assert all(digest in output for digest in digests) and list(tmp_path.glob("runs/*/*/report.html"))
+
+    file = cluster.folder / "inputs/n1-000000.inputs"
+    assert digests[0] in replay(file).stdout
+    rest, changed = file.read_bytes().replace(b"first", b"other"), b""
+    file.write_bytes(rest)
+    assert "is damaged" in replay(file).stderr
+    while rest:
+        end = 4 + struct.unpack_from("<I", rest)[0]
+        changed, rest = changed + rest[:4] + frame(rest[36:end], rest[4:8]), rest[end:]
+    file.write_bytes(changed)
+    assert "n1 acts differently in step" in replay(file).stderr
+
+
+def test_the_documentation_has_the_keys_and_its_first_example_works(tmp_path):
+    page = (ROOT / "docs/live.md").read_text()
+    assert command("keys").stdout in page
+    lines = [line[4:] for line in page.split("## Start a cluster")[1].split("\n## ")[0].splitlines() if line.startswith("    ")]
+    script = "\n".join(line[2:].replace("./faultline-live", LIVE) for line in lines if line.startswith("$ "))
+    done = subprocess.run(["bash", "-ec", f"trap 'kill $(jobs -p) || true' EXIT\n{script}"], cwd=tmp_path, capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0, done.stderr
+    for line in lines:
+        assert line.startswith("$ ") or re.search(re.sub(r"\d+", r"\\d+", re.escape(line)), done.stdout), done.stdout

@@ -1,0 +1,1 @@
+../Sources/Live/Node/openapi.yaml
