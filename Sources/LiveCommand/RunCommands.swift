@@ -114,7 +114,7 @@ struct Parity: AsyncParsableCommand {
     let display = ProgressDisplay(isOn: true, runs: UInt64(scenarios.count), logs: true)
     try Terminal.print(ParityTable.header)
     for live in scenarios {
-      let row = try ParityTable.row(live, options.keep(await options.perform(live, display)))
+      let row = try await ParityTable.row(live, options.keep(options.perform(live, display)))
       display.finishRun(failed: false)
       display.clear()
       try Terminal.print(row)

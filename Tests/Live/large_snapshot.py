@@ -5,6 +5,7 @@
 
 import os
 import pathlib
+import shutil
 import sys
 import tempfile
 import time
@@ -12,9 +13,11 @@ import time
 from conftest import Cluster, eventually
 
 size, timeout, transport = int(sys.argv[1]), sys.argv[2], (sys.argv[3:] or ["grpc"])[0]
-with tempfile.TemporaryDirectory() as folder:
+with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryDirectory(dir="/dev/shm") as memory:
     raft = {"election_timeout": timeout, "heartbeat": "100ms", "snapshots": {"size": f"{size}MiB", "keep": 0, "compression": 0}}
     cluster = Cluster(pathlib.Path(folder) / "cluster", transport, nodes=2, spares=1, raft=raft).start()
+    # On the same disk, the receiver's sync of the snapshot would stall the syncs of the other nodes.
+    (cluster.folder / "n3").symlink_to(shutil.move(cluster.folder / "n3", memory))
 
     def term():
         return cluster.call("Status").term

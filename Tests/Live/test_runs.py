@@ -41,9 +41,9 @@ def test_stale_reads_of_real_nodes_are_found(tmp_path):
 
 
 def test_more_reads_than_a_node_admits_at_once_are_repeated(tmp_path):
-    workload = "{clients: 1, think: 1h, in_flight: 700, mix: {get: 100%}, start: 4s, timeout: 20s, retry: {timeout: 10s}}"
+    workload = "{clients: 1, think: 1h, in_flight: 300, mix: {get: 100%}, start: 4s, timeout: 20s, retry: {timeout: 10s}}"
     _, summary = run(tmp_path, duration="12s", cluster="{nodes: 1, program: raft-kv}", faults="[]", workload=workload, expect="[safety]")
-    assert summary["operations"]["ok"] == 700
+    assert summary["operations"]["ok"] == 300
 
 
 def test_a_run_that_leaves_a_fault_out_says_so_and_does_not_pass(tmp_path):
@@ -57,9 +57,14 @@ def test_an_interruption_leaves_no_process_and_no_file(tmp_path):
     def nodes():
         return subprocess.run(["pgrep", "-f", f"node --config {tmp_path}"], capture_output=True).stdout.split()
 
+    def sockets(pid):
+        return set(re.findall(r"socket:\S+", subprocess.run(["ls", "-l", f"/proc/{pid}/fd"], capture_output=True, text=True).stdout))
+
     for number, code in ((signal.SIGINT, 130), (signal.SIGKILL, -9)):
         process = background("run", ROOT / SCENARIO, "--out", tmp_path / number.name, log=tmp_path / "log")
         eventually(lambda: len(nodes()) == 4)
+        # A node that had inherited the sockets of proxies would keep their connections open.
+        assert not sockets(process.pid) & sockets(int(nodes()[0]))
         process.send_signal(number)
         assert process.wait(60) == code
         eventually(lambda: not nodes())

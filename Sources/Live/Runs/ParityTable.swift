@@ -18,9 +18,14 @@ package enum ParityTable {
     row(["scenario", "verdict"] + columns.map(\.title) + ["left out or violated"])
     + row(Array(repeating: "---", count: columns.count + 3))
 
-  package static func row(_ live: LiveScenario, _ real: RunSummary) throws -> String {
-    let simulated = try (0..<seeds).map {
-      try Run(live.scenario, seed: live.scenario.seed &+ $0, telemetry: .off).perform().summary()
+  package static func row(_ live: LiveScenario, _ real: RunSummary) async throws -> String {
+    let simulated = try await withThrowingTaskGroup { group in
+      for seed in 0..<seeds {
+        group.addTask {
+          try Run(live.scenario, seed: live.scenario.seed &+ seed, telemetry: .off).perform().summary()
+        }
+      }
+      return try await group.reduce(into: [RunSummary]()) { $0.append($1) }
     }
     let cells = columns.map { column -> String in
       func value(_ run: RunSummary) -> Double? {

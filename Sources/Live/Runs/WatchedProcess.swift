@@ -17,6 +17,12 @@ final class WatchedProcess: @unchecked Sendable {
     _ words: [String], environment: [String: String?] = [:], line: @escaping @Sendable (String) -> Void = { _ in },
     ended: @escaping @Sendable (Int32?) -> Void = { _ in }
   ) throws {
+    // NIO's sockets are inherited. A connection that a proxy closes would then stay open in the child.
+    for case let descriptor? in try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").map({
+      Int32($0)
+    }) where descriptor > 2 {
+      _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+    }
     child = try ChildProcess(
       words, errors: .output, environment: environment.merging([Self.childVariable: "1"]) { $1 })
     running.enter()

@@ -24,6 +24,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   private var inFlight: [MessageKey: [Sent]] = [:]
   /// For each process, the client behind each of its connections.
   private var callers: [[Endpoint: Int]]
+  private var now = Instant.zero
   private var recorded: Set<Int> = []
 
   /// The last process of the plan also stands for all clients without a recording.
@@ -33,8 +34,8 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   }
 
   package mutating func advance(to time: Instant) {
-    if simulation.nextSample < time { simulation.sample(upTo: time - Nanoseconds(1)) }
-    simulation.now = max(simulation.now, time)
+    now = max(now, time)
+    simulation.setClock(to: now)
   }
 
   // MARK: Processes
@@ -65,7 +66,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
 
   /// Repeats a step, and returns its effects.
   package mutating func step(_ input: Input<P>, of index: Int, context: inout StepContext) -> Effects<P> {
-    let (incoming, now) = (begin(input, of: index), simulation.now)
+    let incoming = begin(input, of: index)
     var effects = Effects<P>()
     _ = simulation.processes[index].step(
       input, context: &context, effects: &effects, checker: &simulation.checker, index: index, at: now)
@@ -100,7 +101,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
     simulation.events += 1
     guard simulation.recorder.isOn else { return }
     simulation.recorder.begin(
-      .init(at: simulation.now.nanoseconds, kind: kind, process: Int32(index), detail: detail, cause: cause))
+      .init(at: now.nanoseconds, kind: kind, process: Int32(index), detail: detail, cause: cause))
   }
 
   private mutating func begin(_ event: Event<P>) {
@@ -116,7 +117,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
 
   /// - Returns: the span to which the input belongs.
   private mutating func begin(_ input: Input<P>, of index: Int) -> TraceContext? {
-    let (process, incarnation, now) = (Int32(index), simulation.processes[index].incarnation, simulation.now)
+    let (process, incarnation) = (Int32(index), simulation.processes[index].incarnation)
     switch input {
     case .message(let message, let from): return receive(message, from: from, by: index)
     case .started: begin(.start(process, incarnation: incarnation))
@@ -166,7 +167,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
       send(.init(message: message, to: to, after: after, context: context), from: index)
     case .sync(let token, let directory):
       simulation.processes[index].disk.beginSync(token, directory: directory)
-      if simulation.telemetry.measures { simulation.telemetry.beginSync(of: index, at: simulation.now) }
+      if simulation.telemetry.measures { simulation.telemetry.beginSync(of: index, at: now) }
     case .reply(let request, let response): simulation.finish(request, response, of: index)
     case .exit: simulation.incidents.exits += 1
     default: break
@@ -189,7 +190,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
     simulation.counts.byKind[Int(message.kind)] += 1
     if simulation.recorder.isOn { simulation.recordSending(of: message, from: sender, to: key.receiver, 0) }
     inFlight[key, default: []].append(
-      Sent(sender: sender, at: simulation.now, traced: simulation.recorder.currentMessage, context: context))
+      Sent(sender: sender, at: now, traced: simulation.recorder.currentMessage, context: context))
   }
 
   private func key(of message: P.Message, from sender: Int, to receiver: Int) -> MessageKey {
@@ -199,5 +200,12 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   private func process(at endpoint: Endpoint, for index: Int) -> Int {
     endpoint.host.index < simulation.plan.nodes
       ? endpoint.host.index : callers[index][endpoint] ?? callers.count - 1
+  }
+}
+
+extension Simulation {
+  fileprivate mutating func setClock(to time: Instant) {
+    if nextSample < time { sample(upTo: time - Nanoseconds(1)) }
+    now = time
   }
 }
