@@ -18,12 +18,18 @@ func live(_ product: String, _ package: String) -> Target.Dependency {
   .product(name: product, package: package, condition: .when(traits: ["Live"]))
 }
 
+/// The same for the trait `Certificates`.
+func cryptography(_ product: String, _ package: String) -> Target.Dependency {
+  .product(name: product, package: package, condition: .when(traits: ["Certificates"]))
+}
+
 /// The programs that can run on the nodes of a cluster, each in a folder of its own.
 let programs = [
   program("RaftKV", ["RPC", "Raft", "Compression", "KeyValue", "RaftHosting"]),
   program("Gossip", []),
   program("Replica", ["CRDT"]),
   program("Mesh", ["Raft", "CRDT", "Membership", "Routing", "ControlLoop", "KeyValue", "RaftHosting"]),
+  program("Identity", ["RPC", "Raft", "RaftHosting", "ControlLoop", "Identity", "Certificates"]),
   program("External", ["KeyValue", "Processes"]),
   program("Server", ["KeyValue", "Sockets", "Processes"]),
 ]
@@ -58,17 +64,25 @@ let package = Package(
     .executable(name: "faultline", targets: ["Command"]),
     .executable(name: "faultline-live", targets: ["LiveCommand"]),
     .library(name: "Faultline", targets: ["Faultline"]),
+    .library(name: "Certificates", targets: ["Certificates", "Identity"]),
     .library(name: "Live", targets: ["Live"]),
     .library(name: "FaultlineTesting", targets: ["FaultlineTesting"]),
     .library(name: "FaultlineCommand", targets: ["FaultlineCommand"]),
   ],
-  traits: [.trait(name: "Live", description: "Real clusters over gRPC and HTTP, and their client.")],
+  traits: [
+    .trait(name: "Certificates", description: "A certificate authority and a validator with OCSP and CRLs."),
+    .trait(
+      name: "Live", description: "Real clusters over gRPC and HTTP, their client, and the APIs of SPIRE.",
+      enabledTraits: ["Certificates"]),
+  ],
   dependencies: [
     .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
     .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
-    // Only for the trait `Live`
+    // Only for the trait `Certificates`
     .package(url: "https://github.com/apple/swift-certificates", from: "1.21.1"),
+    .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.1"),
+    // Only for the trait `Live`
     .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
     .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.6"),
     .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0"),
@@ -89,6 +103,10 @@ let package = Package(
     floor("Routing", ["Primitives"]),
     floor("ControlLoop", ["Primitives"]),
     floor("Sockets", ["Primitives"]),
+    floor("Identity", ["Primitives"]),
+    floor(
+      "Certificates",
+      ["Primitives", "Identity", cryptography("X509", "swift-certificates"), cryptography("JWTKit", "jwt-kit")]),
     floor("Node", ["Primitives", "Telemetry"]),
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
     floor("Compression", ["CZlib"]),
@@ -182,7 +200,7 @@ let package = Package(
       dependencies: [
         "Primitives", "Telemetry", "Compression", "RPC", "Raft", "Node", "Language", "World", "Outcomes",
         "KeyValue", "RaftHosting", "Scenarios", "RaftKVProgram", "ScenarioLanguage", "Experiments", "Reports",
-        "Observability", "Recordings", "LiveHost", "LiveProtocol", grdb,
+        "Observability", "Recordings", "LiveHost", "LiveProtocol", "Identity", "Certificates", grdb,
         live("X509", "swift-certificates"), live("NIOPosix", "swift-nio"), live("NIOSSL", "swift-nio-ssl"),
         live("GRPCCore", "grpc-swift-2"),
         live("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport"), live("Hummingbird", "hummingbird"),
@@ -207,6 +225,7 @@ let package = Package(
     tests("CompressionTests", ["Compression"]),
     tests("KernelTests", ["Primitives", "Kernel"], simulates: true),
     tests("SocketsTests", ["Primitives", "Sockets"]),
+    tests("IdentityTests", ["Primitives", "Identity", "IdentityProgram"]),
     tests("RPCTests", ["Primitives", "RPC"]),
     tests("RaftTests", ["Primitives", "Raft", "Transcripts"], exclude: ["Transcripts"], simulates: true),
     tests("CRDTTests", ["Primitives", "CRDT"], simulates: true),
@@ -237,7 +256,8 @@ let package = Package(
       "ExperimentsTests",
       [
         "Primitives", "Language", "Telemetry", "Node", "Raft", "ControlLoop", "World", "Histories", "Outcomes",
-        "Scenarios", "RaftKVProgram", "MeshProgram", "ScenarioLanguage", "Experiments", "Reports",
+        "Scenarios", "RaftKVProgram", "MeshProgram", "ScenarioLanguage", "Experiments", "Reports", "Identity",
+        "IdentityProgram",
       ]),
     tests("ProcessesTests", ["Processes"], exclude: ["Programs"]),
     tests(

@@ -119,7 +119,9 @@ private struct Findings {
   mutating func take(_ symptoms: ContiguousArray<Analyzer.Symptom>) {
     for symptom in symptoms where symptom.isConfirmed {
       let series = symptom.series
-      if series.metric == .liveness {
+      if let cause = series.metric.identityCause {
+        add(cause, series.subject, 1_000_000, [series])
+      } else if series.metric == .liveness {
         dead.append(series.subject)
       } else if series.subject == outlook.id {
         ownMetrics |= 1 << series.metric.rawValue

@@ -11,7 +11,7 @@ struct Outlook {
 
   /// Whether the reading describes the present state. A reading that is not fresh counts as missing: it neither
   /// confirms nor excludes a fault.
-  func isFresh(_ reading: Reading) -> Bool { reading.series.metric == .liveness || at - reading.at < staleAfter }
+  func isFresh(_ reading: Reading) -> Bool { reading.series.metric.isCondition || at - reading.at < staleAfter }
 }
 
 /// The Analyze phase: finds out which series are symptoms, and which causes explain them.
@@ -46,8 +46,8 @@ public struct Analyzer: Hashable, Sendable {
   mutating func check(_ reading: Reading, _ settings: LoopSettings, _ outlook: Outlook) -> Bool {
     let series = reading.series
     switch series.metric {
-    case .liveness:
-      guard series.subject != outlook.id else { return true }
+    case .liveness where series.subject == outlook.id: return true
+    case .liveness, .validity, .attestation, .trust:
       if reading.value > 0 {
         forget(series)
         return true

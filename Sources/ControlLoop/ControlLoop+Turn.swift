@@ -192,7 +192,7 @@ extension ControlLoop {
       let reading = monitor.reading(of: series)
       let isCurrent = reading.map { outlook.isFresh($0) && $0.at >= since } ?? true
       if isSymptom { evidence.hasSymptom = true }
-      if isSymptom, isCurrent || series.metric == .liveness { evidence.isBreaching = true }
+      if isSymptom, isCurrent || series.metric.isCondition { evidence.isBreaching = true }
       if isSymptom || !isCurrent { evidence.isClear = false }
     }
     if let service = monitor.reading(of: Series(.service, id)), outlook.isFresh(service) {

@@ -18,6 +18,12 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
   case nodeDown
   /// This node is out of service, and has been healthy for long enough to return.
   case recovered
+  /// This node's SVID should have been renewed long ago.
+  case expiryNear
+  /// This node's identity is revoked.
+  case revocation
+  /// A peer, which is the subject, has shown an identity that is forged or not its own.
+  case trustViolation
 
   /// The cause as readable text.
   public var summary: String {
@@ -30,6 +36,9 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
     case .nodeDegraded: "degraded node"
     case .nodeDown: "node down"
     case .recovered: "recovery"
+    case .expiryNear: "expiry near"
+    case .revocation: "revocation"
+    case .trustViolation: "trust violation"
     }
   }
 }
@@ -41,15 +50,17 @@ public enum Remedy: UInt8, Hashable, Sendable, CaseIterable {
   case failover
   case quarantine
   case release
+  /// The remedies for identities: this node renews its SVID or attests again, or has the SVID revoked that a peer showed.
+  case renew, reattest, revoke
 
   /// Whether the remedy stays in force until it is revoked, which happens when its incident closes.
   public var isRevocable: Bool { self == .reroute || self == .throttle }
 }
 
 public struct RemedySet: OptionSet, Hashable, Sendable {
-  public let rawValue: UInt8
+  public let rawValue: UInt16
 
-  public init(rawValue: UInt8) { self.rawValue = rawValue }
+  public init(rawValue: UInt16) { self.rawValue = rawValue }
   public init(_ remedy: Remedy) { rawValue = 1 << remedy.rawValue }
 
   public static let restart = RemedySet(.restart)
@@ -58,6 +69,10 @@ public struct RemedySet: OptionSet, Hashable, Sendable {
   public static let failover = RemedySet(.failover)
   public static let quarantine = RemedySet(.quarantine)
   public static let release = RemedySet(.release)
+  public static let identity: RemedySet = [
+    RemedySet(.renew), RemedySet(.reattest), RemedySet(.revoke), .quarantine,
+  ]
+  /// All remedies of a mesh.
   public static let all: RemedySet = [.restart, .reroute, .throttle, .failover, .quarantine, .release]
 
   public func contains(_ remedy: Remedy) -> Bool { contains(RemedySet(remedy)) }

@@ -22,7 +22,7 @@ public struct Thresholds: Hashable, Sendable {
       case .queue: Int64(queue)
       case .latency: Int64(latency)
       case .loss: Int64(loss)
-      case .ownCPU, .liveness, .service: Self.range.upperBound
+      case .ownCPU, .liveness, .service, .validity, .attestation, .trust: Self.range.upperBound
       }
     }
     set {
@@ -33,7 +33,7 @@ public struct Thresholds: Hashable, Sendable {
       case .queue: queue = share
       case .latency: latency = share
       case .loss: loss = share
-      case .ownCPU, .liveness, .service: break
+      case .ownCPU, .liveness, .service, .validity, .attestation, .trust: break
       }
     }
   }

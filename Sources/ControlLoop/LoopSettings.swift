@@ -17,7 +17,7 @@ public struct LoopLimits: Hashable, Sendable {
     case .queue: queue
     case .loss: loss
     case .latency: latency
-    case .ownCPU, .liveness, .service: nil
+    case .ownCPU, .liveness, .service, .validity, .attestation, .trust: nil
     }
   }
 }

@@ -19,12 +19,30 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
   case liveness
   /// The share of requests, made or served by this node, that succeeded in time; in ppm.
   case service
+  /// 0 if this node's SVID is about to expire or has expired, otherwise 1.
+  case validity
+  /// 0 if this node's identity is revoked, otherwise 1.
+  case attestation
+  /// 0 if a peer has shown an identity that is forged or not its own, otherwise 1.
+  case trust
+
+  /// Whether the value is 1 or 0 and is reported when it changes. One sample of 0 is a symptom, and it never becomes stale.
+  var isCondition: Bool { self == .liveness || identityCause != nil }
+
+  var identityCause: Cause? {
+    switch self {
+    case .validity: .expiryNear
+    case .attestation: .revocation
+    case .trust: .trustViolation
+    default: nil
+    }
+  }
 
   /// The highest value that is stored. Samples are clamped to the range from 0 to this value.
   public var ceiling: Int64 {
     switch self {
     case .latency: 1_000_000_000_000
-    case .liveness: 1
+    case _ where isCondition: 1
     default: 1_000_000
     }
   }
@@ -33,7 +51,7 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
   public var hasThreshold: Bool {
     switch self {
     case .cpu, .memory, .queue, .latency, .loss: true
-    case .ownCPU, .liveness, .service: false
+    case .ownCPU, .liveness, .service, .validity, .attestation, .trust: false
     }
   }
 }

@@ -20,7 +20,7 @@ public struct Monitor: Hashable, Sendable {
     }
     let reading = Reading(sample)
     // There are many peers, and most are alive: only the dead ones are stored.
-    if sample.series.metric != .liveness || reading.value == 0 { readings.insert(reading, at: place) }
+    if !sample.series.metric.isCondition || reading.value == 0 { readings.insert(reading, at: place) }
     return reading
   }
 
@@ -30,7 +30,7 @@ public struct Monitor: Hashable, Sendable {
     guard isKnown(series, at: place) else { return }
     switch series.metric {
     case .latency, .loss: readings[place].learn()
-    case .liveness: readings.remove(at: place)
+    case .liveness, .validity, .attestation, .trust: readings.remove(at: place)
     case .cpu, .ownCPU, .memory, .queue, .service: break
     }
   }

@@ -57,6 +57,9 @@ public struct RulePlanner: Planning, Hashable {
     case .nodeDegraded: [.quarantine]
     case .nodeDown: [.failover, .restart]
     case .recovered: [.release]
+    case .expiryNear: [.renew, .reattest]
+    case .revocation: [.reattest]
+    case .trustViolation: [.revoke, .quarantine]
     }
   }
 

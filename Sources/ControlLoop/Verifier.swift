@@ -68,6 +68,7 @@ extension Incident {
     case .recovered:
       if !context.isOutOfService { return .close }
       return isDiagnosed ? nil : .withdraw
+    case .expiryNear, .revocation, .trustViolation: return evidence.hasSymptom ? nil : .close
     case .cpuSaturation, .runaway, .memoryPressure, .linkLoss, .linkLatency, .nodeDegraded:
       if evidence.isClear { return isServiceBack(evidence, context) ? .close : nil }
       return evidence.hasSymptom && !isDiagnosed ? .withdraw : nil
@@ -97,7 +98,7 @@ extension Incident {
     // The link itself stays lossy. What counts is that requests no longer suffer from it.
     case .reroute: return evidence.service == .good || (isOver && evidence.service == .unmeasured)
     case .failover, .quarantine: return cause != .nodeDown && context.isOutOfService
-    case .restart, .throttle, .release, nil: return false
+    case .restart, .throttle, .release, .renew, .reattest, .revoke, nil: return false
     }
   }
 }

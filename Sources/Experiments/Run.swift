@@ -144,6 +144,9 @@ package struct Run: Sendable {
     if clients.hadFaults { figures.append(clients.agreement(on: owed, of: live)) }
     let healing = checker.healing(in: scenario, recording, until: simulation.now)
     figures += healing?.figures ?? []
+    let companion = simulation.companion as? any MeasuredCompanion
+    figures += companion?.figures(until: simulation.now) ?? []
+    let violations = simulation.violations(besides: checker.violations)
     let model = scenario.historyModel
     let history = scenario.checksHistory ? ClientHistory(recording, isOfSets: model == .set) : ClientHistory()
     let linearizability = scenario.searchBudget.map { Linearizability(model, budget: $0).check(history) }
@@ -160,7 +163,7 @@ package struct Run: Sendable {
       stall = found
     }
     let evaluator = ExpectationEvaluator(
-      clients: clients, healing: healing, violations: checker.violations, figures: figures,
+      clients: clients, healing: healing, violations: violations, figures: figures,
       spreads: spreads, owed: owed, words: J.spreadWords,
       liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, history: history,
       linearizability: linearizability)
@@ -168,11 +171,14 @@ package struct Run: Sendable {
     if case .violated(let found)? = linearizability { explanation = found }
     var result = RunResult(
       scenario: scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
-      events: simulation.events, recording: recording, violations: checker.violations,
+      events: simulation.events, recording: recording, violations: violations,
       findings: stop == .reached ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now),
       explanation: explanation, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: checker.notRepeatable,
       checkpoints: checkpoints)
+    if let remark = companion?.remark, let first = result.findings.firstIndex(where: { $0.outcome != .held }) {
+      result.findings[first].detail += " (\(remark))"
+    }
     result.completeTelemetry(telemetry, healing)
     return result
   }

@@ -58,7 +58,7 @@ extension RunStore.File {
       RunStore.File(
         "ledger.json",
         JSONText.document(
-          Ledger(recording, hosts: scenario.processNames, words: scenario.words), .indented)),
+          Ledger(recording, hosts: scenario.hosts.names, words: scenario.words), .indented)),
       RunStore.File(
         TapeFile.name,
         TapeFile.lines(result.tape(version: Version.current), choices: ScenarioWriter.choices(scenario))),

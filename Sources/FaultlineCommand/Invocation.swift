@@ -6,12 +6,14 @@ package enum Invocation {
   package static let program =
     ProcessInfo.processInfo.environment["FAULTLINE_COMMAND"].flatMap { $0.isEmpty ? nil : $0 }
     ?? CommandLine.arguments[0]
+  /// The word with which `faultline-live` was told to be the simulator.
+  private static let subcommand = ProcessInfo.processInfo.environment["FAULTLINE_SUBCOMMAND"].map { [$0] } ?? []
 
   /// The path of this program's file.
   package static let executable = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
 
   /// A command of this program, quoted for a shell.
-  package static func command(_ words: [String]) -> String { shell([program] + words) }
+  package static func command(_ words: [String]) -> String { shell([program] + subcommand + words) }
 
   /// Words, quoted for a shell where they need it.
   package static func shell(_ words: [String]) -> String {

@@ -38,7 +38,7 @@ struct LogOptions: ParsableArguments {
   ///
   /// - Throws: `ValidationError` if the scenario does not have one of the named processes.
   func printer(for scenario: Scenario) throws -> @Sendable ([LogEntry]) -> Void {
-    let names = scenario.processNames
+    let names = scenario.hosts.names
     for name in logNode where !names.contains(name) {
       throw ValidationError(
         "--log-node: there is no process '\(name)'; expected \(names.prefix(8).joined(separator: ", "))")

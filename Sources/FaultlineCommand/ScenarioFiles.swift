@@ -13,7 +13,7 @@ package struct ScenarioFile: Sendable {
 extension Scenario {
   /// - Throws: `CommandError` with the code 69 if this machine lacks something that the scenario needs.
   func requireMachine(_ path: String) throws {
-    if let obstacle = cluster.program.settings.obstacle { throw CommandError(.missingTool, "\(path): \(obstacle)") }
+    if let obstacle { throw CommandError(.missingTool, "\(path): \(obstacle)") }
   }
 }
 

@@ -1,5 +1,7 @@
 #if Live
 import ArgumentParser
+import Certificates
+import Identity
 import Faultline
 import FaultlineCommand
 import Foundation
@@ -19,7 +21,7 @@ struct LiveTool: AsyncParsableCommand {
     version: Version.text,
     subcommands: [
       InitCluster.self, RunNode.self, KVCommand.self, RunLive.self, Parity.self, Bench.self, Serve.self,
-      Export.self, ListKeys.self,
+      Export.self, ListKeys.self, SPIRECommand.self, CertsCommand.self, Simulate.self,
     ])
 
   static func start() async {
@@ -36,12 +38,32 @@ struct LiveTool: AsyncParsableCommand {
 
   private static func exitCode(of error: any Error) -> ExitCode? {
     switch (error as? LiveError)?.code {
+    case nil where error is InvalidName || error is MalformedData || error is Refusal: .badInput
     case nil: error is StorageError ? .inputOutput : nil
     case .invalidArgument, .tooLarge, .conflict: .badInput
     case .unauthenticated, .permissionDenied: ExitCode(77)
     case .notLeader, .unavailable, .overloaded: .missingTool
     case .deadlineExceeded, .connectionLost, .sessionExpired: ExitCode(75)
     }
+  }
+}
+
+struct Simulate: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "sim",
+    abstract: "Run a command of 'faultline' in this build, which can simulate with real certificates.")
+
+  @Argument(parsing: .captureForPassthrough, help: "Such as: run scenarios/identity --set identity.fidelity=x509")
+  var arguments: [String] = []
+
+  func run() throws {
+    // The simulator reads its arguments itself, and starts more processes of its own program.
+    setenv(JobQueue.simulatorVariable, "1", 1)
+    setenv("FAULTLINE_SUBCOMMAND", "sim", 1)
+    var signals = sigset_t()
+    pthread_sigmask(SIG_SETMASK, &signals, nil)
+    execv(Invocation.executable.path, ([CommandLine.arguments[0]] + arguments).map { strdup($0) } + [nil])
+    throw CommandError(.internalError, "cannot start the simulator: \(String(cString: strerror(errno)))")
   }
 }
 

@@ -12,6 +12,7 @@ package enum KeyTables {
       ("cluster", Scenario.Cluster.keys.rows), ("network", LinkChange.networkKeys.rows),
       ("disks", DiskChange.sectionKeys.rows), ("clocks", ClockProfile.sectionKeys.rows),
       ("resources", ResourceProfile.keys.rows), ("telemetry", TelemetrySettings.keys.rows),
+      ("identity", Scenario.identityKey.rows),
       ("faults", FaultContext.allKinds.flatMap { rows(of: $0) }),
       ("workload", Scenario.WorkloadPlan.keys(Units.longestDuration).rows),
     ]

@@ -1,5 +1,6 @@
 import ExternalProgram
 import GossipProgram
+import IdentityProgram
 import Language
 import MeshProgram
 import RaftKVProgram
@@ -18,7 +19,8 @@ extension Scenario {
   ]
 
   /// The measures and rare events of all programs.
-  package static let measures = (Measure.common + programs.flatMap { $0.measures }).withoutRepeats
+  package static let measures = (Measure.common + programs.flatMap { $0.measures } + identityMeasures)
+    .withoutRepeats
   package static let marks = programs.flatMap { $0.marks } + Mark.common
 }
 
@@ -58,7 +60,7 @@ extension Scenario.ProgramChoice {
 
 extension FaultContext {
   /// All kinds of faults, in the order in which messages name them.
-  static let allKinds = kinds + Scenario.programs.flatMap { $0.faults }
+  static let allKinds = kinds + Scenario.programs.flatMap { $0.faults } + IdentitySettings.faults
 }
 
 extension [Scenario.Measure] {
@@ -66,6 +68,14 @@ extension [Scenario.Measure] {
   fileprivate var withoutRepeats: [Scenario.Measure] {
     reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
   }
+}
+
+extension Scenario {
+  static let identityMeasures = IdentitySettings.measures
+  static let identityKey = Key<Scenario>(
+    "identity", IdentitySettings.keys.format, IdentitySettings.keys.explanation,
+    get: { $0.identity?.settings as? IdentitySettings }, set: { $0.identity = CompanionChoice($1) }
+  ).listing(IdentitySettings.keys).otherwise("none").page("identity.md")
 }
 
 // MARK: - The program's part of `cluster`

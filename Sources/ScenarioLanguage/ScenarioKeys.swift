@@ -20,6 +20,7 @@ extension Scenario {
     Key("clocks", ClockProfile.sectionKeys)
     Key("resources", \.resources, ResourceProfile.keys.format, ResourceProfile.keys.explanation)
       .listing(ResourceProfile.keys)
+    identityKey
     Key("workload", WorkloadPlan.keys(Units.longestDuration))
     Key(
       "faults",

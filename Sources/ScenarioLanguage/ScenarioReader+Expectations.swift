@@ -7,12 +7,15 @@ import World
 extension ScenarioReader {
   /// - Parameter type: the type of the workload, if the program has several.
   static func expectations(
-    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, type: String? = nil
+    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, type: String? = nil, identity: Bool = false
   ) throws(ScenarioError) -> [Scenario.Expectation] {
     var expectations: [Scenario.Expectation] = []
     var seen: Set<Scenario.Expectation> = []
     for element in try field.list("a list of expectations") {
       let expectation = try expectation(element, program, workload: workload)
+      if !identity, case .measure(let bound) = expectation, Scenario.identityMeasures.contains(bound.measure) {
+        throw ScenarioError(at: element.value.place, "'\(bound.measure.name)' needs `identity`, and there is none")
+      }
       if let type, expectation.isAboutStore,
         program.kind.workloads.contains(where: { $0.name == type && !$0.isStore })
       {
@@ -132,7 +135,7 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> Scenario.MeasureBound {
     let (measure, statistic) = try figure(field)
     let possible = program.kind.measures(operations: workload)
-    guard possible.contains(measure) else {
+    guard (possible + Scenario.identityMeasures).contains(measure) else {
       let key = program.kind.measures(operations: true).contains(measure) ? program.kind.operationsKey : nil
       let reason =
         key.map { "needs \($0), and there is none" } ?? "is not measured for the program '\(program.name)'"

@@ -75,7 +75,11 @@ package enum ScenarioReader {
     let operations = scenario.workload.flatMap { plan in workload.map { (plan.operations, $0) } }
     try cluster.program.settings.check(lasting: scenario.duration, operations, clusterField)
     let hosts = Hosts(
-      cluster, clients: scenario.workload?.clients ?? 0, otherRoles: Grammar.roleWords(besides: cluster.program))
+      cluster, clients: scenario.workload?.clients ?? 0, scenario.identity,
+      otherRoles: Grammar.roleWords(besides: cluster.program))
+    if let name = hosts.companions.first(where: cluster.nodes.contains) {
+      throw clusterField.error("`identity` has a host '\(name)'; expected another name for the node")
+    }
     scenario.network = try network(fields.optional("network"), hosts)
     (scenario.disks, scenario.diskBudget) = try disks(fields.optional("disks"), nodeDisks: nodeDisks, hosts)
     scenario.clocks = try clocks(fields.optional("clocks"), hosts)
@@ -99,7 +103,8 @@ package enum ScenarioReader {
       fields.optional("choices"), hosts, scenario.faults, workload: scenario.workload != nil)
     let expect = try fields.required("expect")
     scenario.expectations = try expectations(
-      expect, cluster.program, workload: scenario.operationWindow != nil, type: scenario.workload?.type)
+      expect, cluster.program, workload: scenario.operationWindow != nil, type: scenario.workload?.type,
+      identity: scenario.identity != nil)
     try refuseAbsentKinds(scenario.expectations, scenario.faults, expect)
     scenario.sweep = try sweep(fields.optional("sweep"), of: tree, takePoint)
     return scenario

@@ -154,7 +154,11 @@ extension ProgramSettings {
     var plan = plan(scenario, seed: seed, telemetry)
     plan.digests = digests
     plan.eventRecording = eventRecording
-    return Simulation(plan, checker: checker(scenario, seed: seed))
+    var simulation = Simulation(plan, checker: checker(scenario, seed: seed))
+    if let identity = scenario.identity?.settings {
+      simulation.attach(identity.companion(scenario, seed: seed, telemetry, logs: eventRecording == .log))
+    }
+    return simulation
   }
 
   /// The measures and rare events of a run.

@@ -2,10 +2,10 @@ import World
 
 extension Scenario {
   /// What faults may refer to.
-  package var hosts: Hosts { Hosts(cluster, clients: workload?.clients ?? 0) }
+  package var hosts: Hosts { Hosts(cluster, clients: workload?.clients ?? 0, identity) }
 
-  /// The name of every host, and of the single process on it: the nodes, then the clients `c1`, `c2`, …, then the services.
-  package var processNames: [String] { hosts.names }
+  /// The name of each process of the program, and of its host: the nodes, then the clients `c1`, `c2`, …, then the services.
+  package var processNames: [String] { hosts.names.dropLast(identity?.settings.hosts.count ?? 0) }
 
   /// The name of the settings with which every node starts.
   package static let baseVariant = "base"
@@ -13,10 +13,14 @@ extension Scenario {
 
 extension Hosts {
   /// - Parameter otherRoles: the words that select nodes of other programs, for errors.
-  package init(_ cluster: Scenario.Cluster, clients: Int, otherRoles: [String] = []) {
+  package init(
+    _ cluster: Scenario.Cluster, clients: Int, _ identity: Scenario.CompanionChoice? = nil,
+    otherRoles: [String] = []
+  ) {
     let program = cluster.program
     self.init(
       nodes: cluster.nodes, clients: clients, services: program.kind.services,
+      companions: identity?.settings.hosts ?? [],
       program: ProgramTraits(
         name: program.name, roles: program.kind.roles, otherRoles: otherRoles,
         messageKinds: program.kind.messageKinds, lengths: program.kind.lengths,

@@ -24,6 +24,8 @@ package struct Scenario: Hashable, Sendable {
   package var clocks: PerHost<ClockProfile>
   package var resources = ResourceProfile()
   package var telemetry = TelemetrySettings()
+  /// What authenticates the messages; nil if all are accepted.
+  package var identity: CompanionChoice?
   package var workload: WorkloadPlan?
   package var faults: [PlannedFault]
   /// Random choices whose results the scenario fixes.
@@ -130,7 +132,7 @@ package struct Scenario: Hashable, Sendable {
     package func profiles(_ count: Int) -> [Profile] {
       var profiles = Array(repeating: base, count: count)
       for exception in exceptions {
-        for host in exception.hosts { profiles[host.index] = exception.profile }
+        for host in exception.hosts where host.index < count { profiles[host.index] = exception.profile }
       }
       return profiles
     }

@@ -15,6 +15,8 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     mapekIncidentsOpen, timeToDetect, timeToRecover
   case crdtSyncs, crdtSyncDuration, crdtChanges, crdtSize
   case requestDuration, refusals, connectionsOpen, spansDropped
+  case svidExpiry, svidRenewalDuration, svidsIssued, identityCallsFailed, peersRefused, identityRemedies,
+    bundleSequence
 
   public enum Kind: String, Sendable {
     case counter, gauge, histogram
@@ -32,6 +34,8 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
   public var labels: [String] { definition.labels }
   public var help: String { definition.help }
   public var unit: Unit? { Unit.allCases.first { definition.name.hasSuffix("_" + $0.rawValue) } }
+
+  public var isAboutIdentity: Bool { definition.name.hasPrefix("spiffe_") }
 
   /// The names that queries use.
   public var seriesNames: [String] {
@@ -156,6 +160,24 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .refusals: ("refusals", .counter, ["reason"], "Live nodes only: refused connections, calls and messages.")
     case .connectionsOpen: ("connections_open", .gauge, [], "Live nodes only: accepted connections that are open.")
     case .spansDropped: ("spans_dropped", .counter, [], "Live nodes only: spans that could not be exported.")
+    case .svidExpiry:
+      ("spiffe_svid_x509_expiry_timestamp_seconds", .gauge, [], "When the workload's SVID expires, since 1970.")
+    case .svidRenewalDuration:
+      (
+        "spiffe_svid_renewal_duration_seconds", .histogram, [],
+        "The time from an agent's first request for an SVID until it has one."
+      )
+    case .svidsIssued: ("spiffe_svid_issuance", .counter, [], "SVIDs that the server sent to agents.")
+    case .identityCallsFailed:
+      ("spiffe_calls_failed", .counter, ["reason"], "Calls of an agent to a server that failed.")
+    case .peersRefused:
+      (
+        "spiffe_authentication_failures", .counter, ["reason"],
+        "Decisions to refuse a peer. One decision holds for many messages."
+      )
+    case .identityRemedies:
+      ("spiffe_remedies", .counter, ["remedy"], "Remedies that the control loop of an agent began.")
+    case .bundleSequence: ("spiffe_bundle_sequence", .gauge, [], "The sequence number of the agent's trust bundle.")
     case .crdtSize: ("crdt_state_size_bytes", .gauge, [], "The encoded size of the replica's state.")
     }
   }

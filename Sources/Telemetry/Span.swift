@@ -142,4 +142,9 @@ public struct Traces: Hashable, Sendable {
   public init() {}
 
   public mutating func add(_ note: Note, to span: TraceContext) { notes.append(Entry(span: span.span, note: note)) }
+
+  package mutating func append(_ other: Traces) {
+    spans += other.spans
+    notes += other.notes
+  }
 }

@@ -9,6 +9,7 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
   case sync, merge
   case violation
   case request
+  case renewal, identityIncident
 
   /// The relation of a span to its parent's work. The numbers are those of OTLP's SpanKind.
   public enum Kind: UInt8, Sendable {
@@ -136,6 +137,12 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
         "request", kind: .server,
         "Live nodes only: a call of the API. The span has the name and the attributes that the semantic conventions give it, such as `POST /v1/put`."
       )
+    case .renewal:
+      Definition("spiffe.svid_renewal", "From an agent's first request for its workload's SVID until it has one.")
+    case .identityIncident:
+      Definition(
+        "spiffe.incident", host: "incident.subject",
+        "An incident of an agent's control loop, from the diagnosis until the symptom is gone.")
     case .violation:
       Definition(
         "faultline.violation",

@@ -12,7 +12,7 @@ package struct Inspection: Sendable {
     package let tags: [String]
     package let monotonic: Instant
     /// The details that the program shows, the contents of its disk, its timers, and its waiting messages and inputs.
-    package let details: [Detail]
+    package internal(set) var details: [Detail]
     package let digest: Digest
   }
 
@@ -40,8 +40,10 @@ extension Simulation {
     }
     let acting = faults.active.map { "\(faults.records[$0.index].name) acts" }
     let waiting = faults.waiting.map { "\(faults.records[$0.fault].name) waits for a target" }
+    let own = processes.indices.map(inspect)
     return Inspection(
-      at: now, events: events, digest: digest, processes: processes.indices.map(inspect), faults: acting + waiting,
+      at: now, events: events, digest: digest, processes: companion?.inspect(besides: own, at: now) ?? own,
+      faults: acting + waiting,
       underWay: underWay, operationsOpen: operations.open.count)
   }
 

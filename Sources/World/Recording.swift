@@ -50,7 +50,7 @@ import Telemetry
 
 /// Why a message did not arrive.
 @usableFromInline package enum DropReason: Int, Sendable, CaseIterable {
-  case loss, cut, reset, queueFull, processDown, undecodable, filtered, corrupted, unreachable
+  case loss, cut, reset, queueFull, processDown, undecodable, filtered, corrupted, unreachable, unauthenticated
 
   @usableFromInline package var name: StaticText {
     switch self {
@@ -63,6 +63,7 @@ import Telemetry
     case .filtered: "filtered"
     case .corrupted: "corrupted"
     case .unreachable: "unreachable"
+    case .unauthenticated: "unauthenticated"
     }
   }
 
@@ -70,7 +71,7 @@ import Telemetry
   var endsConnections: Bool {
     switch self {
     case .cut, .reset, .processDown: true
-    case .loss, .queueFull, .undecodable, .filtered, .corrupted, .unreachable: false
+    case .loss, .queueFull, .undecodable, .filtered, .corrupted, .unreachable, .unauthenticated: false
     }
   }
 }

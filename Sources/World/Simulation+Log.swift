@@ -37,7 +37,9 @@ extension Simulation {
   mutating func addDigestsToLog() {
     for place in recorder.log.indices.reversed() {
       guard recorder.log[place].event == events else { return }
-      let process = recorder.log[place].process.map { processes[$0].digest.words.low }
+      let process = recorder.log[place].process.flatMap {
+        $0 < processes.count ? processes[$0].digest.words.low : nil
+      }
       recorder.log[place].digests = (rolling.words.low, process ?? 0)
     }
   }
@@ -61,6 +63,7 @@ extension Simulation {
       (.fault, "fault \(plan.faults[Int(fault)].id) begins, number \(occurrence): \(plan.faults[Int(fault)].name)")
     case .faultEnds(let number): (.fault, "occurrence \(number) of a fault ends")
     case .faultPhaseEnds(let number): (.fault, "a turn of occurrence \(number) of a fault is over")
+    case .companion: (.process, "identity: events are due")
     case .heal: (.fault, "a core of the nodes heals")
     case .work: (.process, "\(name) has done a piece of work")
     case .outOfMemory: (.process, "\(name) has no memory left")

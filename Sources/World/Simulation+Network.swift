@@ -211,6 +211,13 @@ extension Simulation {
       return
     }
     let target = Int(delivery.to)
+    if hasCompanion, !admitted.contains(number, at: now), processes[target].state != .down,
+      !companionAdmits(from: delivery.from, to: target, link: number)
+    {
+      drop(.unauthenticated)
+      if links.links[number].profile.transport == .stream { resetStream(of: delivery) }
+      return
+    }
     switch processes[target].state {
     case .up:
       counts.delivered &+= 1

@@ -31,6 +31,7 @@ extension Simulation {
     }
     recording.clockDrifts = clocks.map(\.ownDrift)
     recording.unmadeChoices = unmadeChoices
+    companion?.add(to: &recording, at: now)
     return recording
   }
 }

@@ -57,6 +57,7 @@ extension Simulation {
       telemetry.endStep()
       effects.telemetry.removeAll(keepingCapacity: true)
     }
+    if showsChange { statusChanges &+= 1 }
     if showsChange, faults.someWait { resolveWaitingFaults() }
   }
 

@@ -43,7 +43,7 @@ extension Simulation {
         message = recorder.takeWaiting(of: process, from: from.host.index)
       }
     case .arrival(let number): entry.detail = UInt32(truncatingIfNeeded: number &+ 1)
-    case .turn, .ready: break
+    case .turn, .ready, .companion: break
     case .faultBegins, .faultEnds, .faultPhaseEnds, .heal: entry.kind = .fault
     case .work, .outOfMemory, .restart: entry.kind = .resources
     }

@@ -51,6 +51,14 @@ import Telemetry
   @usableFromInline var sinceTimeMoved: UInt64 = 0
   /// A buffer that is reused in every step.
   @usableFromInline var effects = Effects<P>()
+  package internal(set) var companion: (any Companion)?
+  /// These are read for each event, which must not copy the companion.
+  @usableFromInline var hasCompanion = false, companionIsViolated = false
+  /// The event at which the companion runs next.
+  var companionEvent: EventHandle?
+  @usableFromInline var admitted = AdmittedLinks()
+  /// The number of steps that have changed the status of their process.
+  @usableFromInline var statusChanges: UInt64 = 0
 
   @usableFromInline package init(_ plan: SimulationPlan<P>, checker: J) {
     self.plan = plan
@@ -75,7 +83,7 @@ import Telemetry
     rolling.fold(plan.seed, UInt64(plan.programs.count))
     for index in processes.indices { queue.push(.start(Int32(index), incarnation: 0), at: .zero) }
     scheduleWorkload()
-    scheduleFaults()
+    if !plan.isCompanion { scheduleFaults() }
     if case .core(let moment) = plan.healing { queue.push(.heal, at: moment) }
   }
 
@@ -87,6 +95,7 @@ import Telemetry
   package mutating func reseed(_ seed: UInt64) {
     choices = Choices(seed: seed, fixed: plan.choices.map(\.fixed))
     scheduler.draw(from: choices)
+    companion?.reseed(seed)
   }
 
   /// The digest of all events so far.
@@ -96,6 +105,7 @@ import Telemetry
     processes.withUnsafeBufferPointer { processes in
       for index in processes.indices { digest.fold(processes[index].digest) }
     }
+    if let companion { digest.fold(companion.digest) }
     return digest
   }
 
@@ -144,7 +154,7 @@ extension Simulation {
       if recorder.isOn { recordBegin(of: event) }
       perform(consume event, sequence: sequence)
       if recorder.isOn { recordEnd() }
-      if checker.isViolated, plan.stopsAtViolation { return .violation }
+      if checker.isViolated || companionIsViolated, plan.stopsAtViolation { return .violation }
     }
     return .budget
   }
@@ -199,6 +209,9 @@ extension Simulation {
     case .restart(let process):
       foldEvent(sequence, 14, UInt64(process), 0)
       restartOnRequest(Int(process))
+    case .companion:
+      foldEvent(sequence, 15, 0, 0)
+      runCompanion()
     }
   }
 

@@ -31,6 +31,8 @@ enum SimulationEvent<Message: WireMessage, Record: StoredRecord, Request: Record
   case outOfMemory(Int32)
   /// An order to restart a process arrives at its host.
   case restart(Int32)
+  /// Events of the companion are due.
+  case companion
 }
 
 extension SimulationEvent: Schedulable {
@@ -46,7 +48,7 @@ extension SimulationEvent: Schedulable {
     case .timer(let process, _), .sync(let process, _, _, _), .input(let process, _, _, _), .turn(let process, _),
       .ready(let process, _), .work(let process), .outOfMemory(let process), .restart(let process):
       Lane(of: UInt32(truncatingIfNeeded: process))
-    case .start, .arrival, .faultBegins, .faultEnds, .faultPhaseEnds, .heal: nil
+    case .start, .arrival, .faultBegins, .faultEnds, .faultPhaseEnds, .heal, .companion: nil
     }
   }
 }

@@ -16,6 +16,8 @@ import Telemetry
   @usableFromInline package var nodes: Int
   /// The number of processes at the end that are neither nodes nor clients.
   package var services = 0
+  /// Whether another simulation begins and ends the faults.
+  package var isCompanion = false
   @usableFromInline package var names: [String]
   @usableFromInline package var network: NetworkPlan
   /// By host.

@@ -5,7 +5,9 @@ import Testing
 /// `$ ./faultline`; a line with only an ellipsis stands for any lines.
 @Suite("README")
 struct ReadmeTests {
-  private static let text = (try? String(contentsOfFile: "\(Tool.root)/README.md", encoding: .utf8)) ?? ""
+  private static let text = ["README.md", "docs/identity.md"].compactMap {
+    try? String(contentsOfFile: "\(Tool.root)/\($0)", encoding: .utf8)
+  }.joined()
 
   /// Commands with their expected output, without the indentation.
   private static let examples: [(command: String, lines: [String])] = {
@@ -39,9 +41,9 @@ struct ReadmeTests {
     return found.first == line && matches(expected.dropFirst(), found.dropFirst())
   }
 
-  @Test("Every example in the README prints the documented output", arguments: 0..<5)
+  @Test("Every example in the README and the page on identity prints the documented output", arguments: 0..<8)
   func example(number: Int) throws {
-    #expect(Self.examples.count == 5)
+    #expect(Self.examples.count == 8)
     let (command, lines) = try #require(Self.examples.indices.contains(number) ? Self.examples[number] : nil)
     let yaml = try #require(Self.text.firstMatch(of: /```yaml\n([\s\S]*?)```/)).output.1
     try Tool.within { (folder: String) throws -> Void in

@@ -142,7 +142,7 @@ private struct Walk {
     let isIll = ill.contains(series)
     switch series.metric {
     case .latency: return (isIll ? 400_000_000 : 5_000_000) + Int64(draws.draw(below: 2_000_000))
-    case .liveness: return isIll ? 0 : 1
+    case .liveness, .validity, .attestation, .trust: return isIll ? 0 : 1
     case .service: return isIll ? 500_000 : 990_000
     case .loss: return isIll ? 300_000 : Int64(draws.draw(below: 10_000))
     case .cpu, .ownCPU, .memory, .queue: return isIll ? 960_000 : Int64(draws.draw(below: 700_000))

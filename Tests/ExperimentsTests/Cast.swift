@@ -11,12 +11,14 @@ enum Shelf {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().path
 
-  static let paths: [String] = ["raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "field"]
-    .flatMap {
-      folder in
-      let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/scenarios/\(folder)")) ?? []
-      return names.filter { $0.hasSuffix(".yaml") }.sorted().map { "\(folder)/\($0)" }
-    }
+  static let paths: [String] = [
+    "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "field", "identity",
+  ]
+  .flatMap {
+    folder in
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/scenarios/\(folder)")) ?? []
+    return names.filter { $0.hasSuffix(".yaml") }.sorted().map { "\(folder)/\($0)" }
+  }
 
   static func read(_ path: String, _ settings: (String, String)...) throws -> Scenario {
     try ScenarioReader.read(

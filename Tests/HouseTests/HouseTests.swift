@@ -9,6 +9,7 @@ struct HouseTests {
 
   static let protocols: Set = [
     "Telemetry", "Compression", "RPC", "Raft", "CRDT", "Membership", "Routing", "ControlLoop", "Sockets", "Node",
+    "Identity",
   ]
   /// Floor 2.
   static let world: Set = [
@@ -27,6 +28,8 @@ struct HouseTests {
       "Primitives": [],
       "Compression": [],
       "Node": ["Primitives", "Telemetry"],
+      // Cryptography, which needs the randomness of the machine.
+      "Certificates": ["Primitives", "Identity"],
       "Kernel": ["Primitives"],
       "Language": ["Primitives"],
       "World": ["Primitives", "Telemetry", "Language", "Node", "RPC", "Kernel"],
@@ -52,13 +55,14 @@ struct HouseTests {
       "LiveHost": experiments.union(["RaftKVProgram", "Reports", "Recordings"]),
       "Live": experiments.union([
         "Raft", "RaftKVProgram", "ScenarioLanguage", "Experiments", "Reports", "Observability", "Recordings",
-        "LiveHost",
+        "LiveHost", "Identity", "Certificates",
       ]),
       "FaultlineTesting": ["Faultline"],
     ]
     for each in protocols where allowed[each] == nil { allowed[each] = ["Primitives"] }
     for program in programs { allowed[program] = protocols.union(world).union(["Primitives"]) }
     for program in ["ExternalProgram", "ServerProgram"] { allowed[program]!.insert("Processes") }
+    allowed["IdentityProgram"]!.insert("Certificates")
     return allowed
   }()
 

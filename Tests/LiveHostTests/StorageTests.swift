@@ -161,8 +161,7 @@ struct StorageTests {
   @Test("No sync succeeds after one has failed")
   func failure() throws {
     let (disk, _) = try folder.open()
-    try FileManager.default.createSymbolicLink(
-      atPath: folder.file("0.record.new").path, withDestinationPath: "/dev/full")
+    try FileManager.default.createDirectory(at: folder.file("0.record.new"), withIntermediateDirectories: false)
     #expect(throws: StorageError.self) { try disk.commit([.replace(FileID(0), record(1))]) }
     #expect(throws: StorageError.self) { try disk.commit([.append(record(1), log)]) }
   }

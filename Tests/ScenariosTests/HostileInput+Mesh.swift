@@ -332,7 +332,7 @@ extension HostileInput {
     .init(
       "healing of a kind that there is not",
       crashing("{heals: {kinds: [crsh], within: 2s}}"),
-      "6:27: expect.heals.kinds: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, membership or transfer_leadership; did you mean 'crash'?"
+      "6:27: expect.heals.kinds: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, membership, transfer_leadership, revoke, rotate_root, renew, entry or impersonate; did you mean 'crash'?"
     ),
     .init(
       "healing of a kind twice",

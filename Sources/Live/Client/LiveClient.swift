@@ -80,7 +80,7 @@ public final class LiveClient: Sendable {
   package init(_ access: ClusterAccess, timeout: Duration = .seconds(5)) throws {
     let credentials = try Credentials(access)
     (self.access, self.credentials) = (access, credentials)
-    self.timeout = Nanoseconds(Int64(min(max(timeout, .milliseconds(1)), .seconds(3_600)) / .nanoseconds(1)))
+    self.timeout = Nanoseconds(timeout: timeout)
     policy = CallPolicy(attemptTimeout: min(self.timeout / 4, .seconds(1)))
     let settings = RaftKVSettings(servers: access.members.count, timeout: self.timeout, calls: policy)
     let host = RealHost(
@@ -243,6 +243,13 @@ public final class LiveClient: Sendable {
       }
       throw error
     }
+  }
+}
+
+extension Nanoseconds {
+  /// Limits a caller's timeout to the range from a millisecond to an hour.
+  init(timeout: Duration) {
+    self.init(Int64(min(max(timeout, .milliseconds(1)), .seconds(3_600)) / .nanoseconds(1)))
   }
 }
 #endif

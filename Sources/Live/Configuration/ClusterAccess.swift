@@ -66,12 +66,13 @@ package struct ClusterAccess: Sendable {
   package var members: [Member] = []
   package var transport = TransportKind.grpc
   var tls: TLSFiles?
+  var spiffe: SPIFFESettings?
   var tokenFile: String?
   var maxValue = 1 << 20
   var connectionTimeout = Nanoseconds.seconds(3)
   var maxBackoff = Nanoseconds.milliseconds(100)
 
-  package var usesTLS: Bool { tls != nil }
+  package var usesTLS: Bool { tls != nil || spiffe != nil }
   package var names: [String] { members.map(\.name) }
 
   func address(of node: NodeID) -> Address {
@@ -103,6 +104,9 @@ package struct ClusterAccess: Sendable {
       "transport", \.transport, .word,
       "The protocol of outgoing connections: `grpc`, `http1`, or `http2`, which needs `tls`.")
     Key("tls", \.tls, TLSFiles.keys.format, TLSFiles.keys.explanation).listing(TLSFiles.keys).otherwise("none")
+    Key("spiffe", \.spiffe, SPIFFESettings.keys.format, SPIFFESettings.keys.explanation).listing(
+      SPIFFESettings.keys
+    ).otherwise("none").page("spire.md#live-nodes")
     Key(
       "token_file", \.tokenFile, .path,
       "A file with a secret of at least 16 characters, which each call has as its bearer token.")
@@ -114,7 +118,10 @@ package struct ClusterAccess: Sendable {
       "The longest pause between attempts to connect.")
     Key("max_value", \.maxValue, .size(1...4 << 20), "The maximum size of a value. A key has at most 4 KiB.")
   } check: { access, fields throws(ScenarioError) in
-    if access.transport == .http2, access.tls == nil {
+    if access.tls != nil, let field = fields.optional("spiffe") {
+      throw field.keyError("expected either `tls` or `spiffe`")
+    }
+    if access.transport == .http2, !access.usesTLS {
       throw try fields.required("transport").error("HTTP/2 is negotiated by TLS; expected `tls` too, or http1")
     }
   }

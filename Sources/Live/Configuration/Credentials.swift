@@ -1,28 +1,53 @@
 #if Live
 import Crypto
 import Foundation
+import GRPCNIOTransportHTTP2Posix
 import NIOSSL
 import Synchronization
 import X509
 
-/// The certificates and the token of a process, as their files last had them in a valid state.
+/// The certificates and the token of a process, as their files or the Workload API last had them in a valid state.
 final class Credentials: Sendable {
   struct TLS: Sendable {
-    let authority, certificate, key: [UInt8]
-    let client, server: TLSConfiguration
+    typealias Security = @Sendable (_ node: String) throws -> HTTP2ClientTransport.Posix.TransportSecurity
+
+    /// The contents of the files with the authorities, the certificate and the key; empty for an SVID.
+    let files: [[UInt8]]
+    private(set) var client, server: TLSConfiguration
     let grpcServer: NIOSSLContext
+    let grpcClient: Security
+    /// nil if the TLS library judges the clients.
+    let check: PeerCheck?
+    /// The own DNS names.
     let names: [String]
+
+    init(
+      _ settings: TLSConfiguration, leaf: Certificate, files: [[UInt8]] = [], check: PeerCheck? = nil,
+      grpcClient: @escaping Security
+    ) throws {
+      (client, server, names) = (settings, settings, leaf.dnsNames)
+      (self.files, self.check, self.grpcClient) = (files, check, grpcClient)
+      client.certificateVerification = .fullVerification
+      server.applicationProtocols = ["h2"]
+      grpcServer = try NIOSSLContext(configuration: server)
+    }
   }
 
   private let access: ClusterAccess
+  private let workload: WorkloadIdentity?
   private let current = Mutex<(tls: TLS?, token: Token?)>((nil, nil))
 
   var tls: TLS? { current.withLock { $0.tls } }
   var token: Token? { current.withLock { $0.token } }
 
   init(_ access: ClusterAccess) throws(LiveError) {
-    self.access = access
+    (self.access, workload) = (access, try access.spiffe.map(WorkloadIdentity.init))
     try reload()
+  }
+
+  /// The names by which the holder of a verified certificate is authorized.
+  func names(in certificate: Certificate?) -> [String] {
+    certificate.map { access.spiffe?.names(in: $0) ?? $0.dnsNames } ?? []
   }
 
   /// - Returns: whether anything has changed.
@@ -30,7 +55,7 @@ final class Credentials: Sendable {
   @discardableResult
   func reload() throws(LiveError) -> Bool {
     let token = try access.tokenFile.map(Token.init(file:))
-    let tls = try access.tls.flatMap(readIfChanged)
+    let tls = if let workload { try workload.take() } else { try access.tls.flatMap(readIfChanged) }
     return current.withLock { current in
       defer { current = (tls ?? current.tls, token) }
       return tls != nil || token != current.token
@@ -41,7 +66,7 @@ final class Credentials: Sendable {
     let (authority, certificate, key) = try (
       contents(files.authority), contents(files.certificate), contents(files.key)
     )
-    if let tls, (tls.authority, tls.certificate, tls.key) == (authority, certificate, key) { return nil }
+    if tls?.files == [authority, certificate, key] { return nil }
     guard let roots = try? NIOSSLCertificate.fromPEMBytes(authority) else {
       throw LiveError(.invalidArgument, "\(files.authority): expected certificates in PEM")
     }
@@ -60,16 +85,13 @@ final class Credentials: Sendable {
       certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(privateKey),
       trustRoots: .certificates(roots))
     server.minimumTLSVersion = .tlsv12
-    var client = server
-    client.certificateVerification = .fullVerification
-    server.applicationProtocols = ["h2"]
-    guard let context = try? NIOSSLContext(configuration: server) else {
-      throw LiveError(.invalidArgument, "\(files.certificate): TLS cannot use this certificate")
-    }
-    return TLS(
-      authority: authority, certificate: certificate, key: key, client: client, server: server, grpcServer: context,
-      names: leaf.dnsNames
-    )
+    do {
+      return try TLS(server, leaf: leaf, files: [authority, certificate, key]) { _ in
+        .mTLS(certificateChain: [.bytes(certificate, format: .pem)], privateKey: .bytes(key, format: .pem)) {
+          $0.trustRoots = .certificates([.bytes(authority, format: .pem)])
+        }
+      }
+    } catch { throw LiveError(.invalidArgument, "\(files.certificate): TLS cannot use this certificate") }
   }
 }
 

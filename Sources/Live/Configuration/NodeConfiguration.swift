@@ -45,7 +45,8 @@ package struct NodeConfiguration: Sendable {
     )
     .otherwise("as in `members`")
     Key(
-      "clients", \.clients, .names, "With `tls`, the DNS names of the clients that are admitted besides the nodes."
+      "clients", \.clients, .names,
+      "The clients that are admitted besides the nodes: DNS names with `tls`, and IDs with `spiffe`."
     ).otherwise("all")
     Key(
       "max_connections", \.maxConnections, .integer(16...1_000_000),
@@ -72,10 +73,10 @@ package struct NodeConfiguration: Sendable {
   } check: { node, fields throws(ScenarioError) in
     try ClusterAccess.keys.check(&node.access, fields)
     _ = try fields.required("name").word(of: node.access.names)
-    if node.access.tls == nil, let clients = fields.optional("clients") {
+    if !node.access.usesTLS, let clients = fields.optional("clients") {
       throw clients.keyError("names need `tls`")
     }
-    if node.access.tls == nil, node.access.tokenFile == nil,
+    if !node.access.usesTLS, node.access.tokenFile == nil,
       let open = [node.addresses.grpc, node.addresses.http].first(where: { !$0.isLoopback })
     {
       throw try fields.required(node.listen == nil ? "members" : "listen")

@@ -48,29 +48,30 @@ extension LiveNode {
     settings.channelDebuggingCallbacks.onAcceptTCPConnection = { [self] channel in
       channel.eventLoop.makeCompletedFuture {
         // The library cannot change the authorities of a running server, so each connection gets its TLS here.
-        if let context = credentials.tls?.grpcServer {
-          try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: context), position: .first)
+        if let tls = credentials.tls {
+          let handler = NIOSSLServerHandler(
+            context: tls.grpcServer, customVerificationCallback: tls.check?.judgeClient, configuration: .init())
+          try channel.pipeline.syncOperations.addHandler(handler, position: .first)
         }
         try gate.admit(channel)
       }
     }
     settings.channelDebuggingCallbacks.onAcceptHTTP2Stream = { [self] stream in
       stream.eventLoop.makeCompletedFuture {
-        try stream.pipeline.syncOperations.addHandler(StreamCheck(self), position: .first)
+        let check = StreamCheck(isEndless: { $0 == "/\(Method.exchange.grpcName)" }) { headers, connection in
+          self.keep(connection, ifAccepted: headers.first(name: "authorization"))
+        }
+        try stream.pipeline.syncOperations.addHandler(check, position: .first)
       }
     }
-    let (name, port) = (config.addresses.grpc.host, config.addresses.grpc.port)
-    let host = try NIOCore.SocketAddress.makeAddressResolvingHost(name, port: port).ipAddress ?? name
-    return Transport(
-      address: host.contains(":") ? .ipv6(host: host, port: port) : .ipv4(host: host, port: port),
-      transportSecurity: .plaintext, config: settings)
+    return Transport(address: try config.addresses.grpc.resolved(), transportSecurity: .plaintext, config: settings)
   }
 
   private func incoming(_ metadata: Metadata, _ context: ServerContext) -> Incoming {
     let certificate = (context.transportSpecific as? Transport.Context)?.peerCertificate
     return Incoming(
       transport: .grpc, headers: metadata.map { ($0.key, $0.value.encoded()) },
-      names: config.access.tls == nil ? nil : certificate?.dnsNames ?? [])
+      names: config.access.usesTLS ? credentials.names(in: certificate) : nil)
   }
 
   /// Counts the messages that the library has refused. It does not tell oversized ones from malformed ones.
@@ -99,36 +100,6 @@ extension LiveNode {
           }
         })
     }
-  }
-}
-
-/// Sees the headers of a call before the gRPC library, which traps on a negative timeout. It gives each call of the API a valid one,
-/// which also limits how long its request may take to arrive.
-private final class StreamCheck: ChannelInboundHandler {
-  typealias InboundIn = HTTP2Frame.FramePayload
-  typealias InboundOut = HTTP2Frame.FramePayload
-
-  /// Seconds by the units of `grpc-timeout`.
-  private static let units: [Character: Double] = ["H": 3_600, "M": 60, "S": 1, "m": 1e-3, "u": 1e-6, "n": 1e-9]
-
-  private let node: LiveNode
-
-  init(_ node: LiveNode) { self.node = node }
-
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    guard case .headers(var frame) = unwrapInboundIn(data) else { return context.fireChannelRead(data) }
-    let text = frame.headers.first(name: "grpc-timeout") ?? ""
-    let seconds = UInt32(text.dropLast()).flatMap { count in
-      text.last.flatMap { Self.units[$0] }.map { $0 * Double(count) }
-    }
-    frame.headers.remove(name: "grpc-timeout")
-    if frame.headers.first(name: ":path") != "/\(Method.exchange.grpcName)" {
-      frame.headers.add(name: "grpc-timeout", value: "\(max(1, Int(min(seconds ?? 5, 60) * 1e6)))u")
-    }
-    if let connection = context.channel.parent {
-      node.keep(connection, ifAccepted: frame.headers.first(name: "authorization"))
-    }
-    context.fireChannelRead(wrapInboundOut(.headers(frame)))
   }
 }
 

@@ -56,7 +56,7 @@ extension LiveNode {
       return Response(Array("ok\n".utf8), "text/plain")
     }
     on(.get, "/openapi.yaml") { _, _ in Response(PackageResources.openapi_yaml, "application/yaml") }
-    try await router.serve(on: config.addresses.http, gate) { [credentials] in credentials.tls?.server }
+    try await router.serve(on: config.addresses.http, gate) { [credentials] in credentials.tls }
   }
 
   private func exchangeBatch(_ request: Request, _ call: Incoming) async throws -> Response {
@@ -77,8 +77,9 @@ extension LiveNode {
     let connection = channel.parent?.parent == nil ? channel : channel.parent ?? channel
     keep(connection, ifAccepted: request.headers[.authorization])
     var names: [String]?
-    if config.access.tls != nil {
-      names = (try? await connection.nioSSL_peerCertificate().get()).flatMap(Certificate.init)?.dnsNames ?? []
+    if config.access.usesTLS {
+      names = credentials.names(
+        in: (try? await connection.nioSSL_peerCertificate().get()).flatMap(Certificate.init))
     }
     let host = request.head.authority.map { [("host", $0)] } ?? []
     return Incoming(

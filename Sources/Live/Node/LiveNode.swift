@@ -32,10 +32,14 @@ package final class LiveNode: Sendable {
   ///
   /// - Parameter isNew: whether the data directory may be created.
   package init(_ config: NodeConfiguration, version: String, isNew: Bool) throws {
-    (self.config, self.version, credentials) = (config, version, try Credentials(config.access))
-    if let files = config.access.tls, credentials.tls?.names.contains(config.name) != true {
+    var access = config.access
+    access.spiffe?.id = try config.access.spiffe?.id(ofNode: config.name)
+    (self.config, self.version, credentials) = (config, version, try Credentials(access))
+    // The HTTP client can only check the DNS name of a server.
+    let holder = access.tls?.certificate ?? (access.transport == .grpc ? nil : access.spiffe?.id?.description)
+    if let holder, credentials.tls?.names.contains(config.name) != true {
       throw LiveError(
-        .invalidArgument, "\(files.certificate): expected the DNS name \(config.name) among its alternative names")
+        .invalidArgument, "\(holder): expected the DNS name \(config.name) among its alternative names")
     }
     let disk = try Self.open(config, isNew: isNew)
     let (recovered, names) = (try disk.recover(), config.access.names)
@@ -126,9 +130,9 @@ package final class LiveNode: Sendable {
     while true {
       try await Task.sleep(for: .seconds(1))
       do {
-        let before = (credentials.tls?.authority, credentials.token)
+        let before = (credentials.tls?.files.first, credentials.token)
         if try credentials.reload() { log("credentials_reloaded") }
-        if (credentials.tls?.authority, credentials.token) != before { gate.closeAll() }
+        if (credentials.tls?.files.first, credentials.token) != before { gate.closeAll() }
         problem = nil
       } catch {
         if exchange(&problem, with: error.message) != error.message { log("credentials_kept", ["reason": error]) }

@@ -19,6 +19,9 @@ package struct LiveScenario: Sendable {
       throw ScenarioError(
         at: Place(file: file), "found the program \(original.cluster.program.name); only raft-kv runs live")
     }
+    guard original.identity == nil else {
+      throw ScenarioError(at: Place(file: file), "`identity` is only simulated; use 'faultline-live sim run'")
+    }
     guard original.cluster.nodes.count <= 15, original.workload?.clients ?? 0 <= 128,
       original.duration <= .seconds(3_600)
     else {

@@ -22,19 +22,21 @@ final class GRPCConnection: Connection {
   private let metadata: Metadata
 
   convenience init(to address: Address, name: String, _ credentials: Credentials) throws {
-    let security = credentials.tls.map { tls in
-      Transport.TransportSecurity.mTLS(
-        certificateChain: [.bytes(tls.certificate, format: .pem)], privateKey: .bytes(tls.key, format: .pem)
-      ) { $0.trustRoots = .certificates([.bytes(tls.authority, format: .pem)]) }
-    }
     try self.init(
-      to: address, name: name, security ?? .plaintext,
+      to: address, name: name, credentials.tls?.grpcClient(name) ?? .plaintext,
       credentials.token.map { ["authorization": .string($0.header)] } ?? [:])
   }
 
   /// - Parameter name: the name that the server's certificate must have; nil for the host.
-  init(
+  convenience init(
     to address: Address, name: String? = nil, _ security: HTTP2ClientTransport.Posix.TransportSecurity = .plaintext,
+    _ metadata: Metadata = [:]
+  ) throws {
+    try self.init(.dns(host: address.host, port: address.port), name: name, security, metadata)
+  }
+
+  init(
+    _ target: any ResolvableTarget, name: String? = nil, _ security: HTTP2ClientTransport.Posix.TransportSecurity,
     _ metadata: Metadata = [:]
   ) throws {
     var config = Transport.Config.defaults
@@ -44,7 +46,7 @@ final class GRPCConnection: Connection {
     config.connection.flushCoalescing = nil
     let client = GRPCClient(
       transport: try Transport(
-        target: .dns(host: address.host, port: address.port), transportSecurity: security, config: config))
+        target: target, transportSecurity: security, config: config))
     (self.client, self.metadata) = (client, metadata)
     task = Task { try await client.runConnections() }
   }
@@ -88,6 +90,49 @@ final class GRPCConnection: Connection {
       options: Self.options
     ) { response in
       for try await bytes in response.messages { try receive(bytes) }
+    }
+  }
+}
+
+extension GRPCConnection {
+  func call<Request, Response>(_ method: SPIREMethod<Request, Response>, _ request: Request, timeout: Nanoseconds)
+    async throws -> Response
+  {
+    try Response(serializedBytes: await call(method.descriptor, request.serializedBytes(), timeout: timeout))
+  }
+
+  /// Receives responses until the server ends the call.
+  func watch<Response>(
+    _ method: SPIREMethod<Empty, Response>, receive: @escaping @Sendable (Response) throws -> Void
+  ) async throws {
+    try await client.serverStreaming(
+      request: ClientRequest(message: [], metadata: metadata), descriptor: method.descriptor,
+      serializer: RawCodec(),
+      deserializer: RawCodec(), options: Self.options
+    ) { for try await bytes in $0.messages { try receive(Response(serializedBytes: bytes)) } }
+  }
+
+  /// Sends the request that `next` returns for each response. Returns the first response for which there is none.
+  func converse<Request, Response>(
+    _ method: SPIREMethod<Request, Response>, _ first: Request, timeout: Nanoseconds,
+    next: @escaping @Sendable (Response) throws -> Request?
+  ) async throws -> Response {
+    let (requests, queue) = AsyncStream<[UInt8]>.makeStream()
+    queue.yield(try first.serializedBytes())
+    var options = Self.options
+    options.timeout = timeout.duration
+    return try await client.bidirectionalStreaming(
+      request: StreamingClientRequest(metadata: metadata) { try await $0.write(contentsOf: requests) },
+      descriptor: method.descriptor,
+      serializer: RawCodec(), deserializer: RawCodec(), options: options
+    ) { responses in
+      defer { queue.finish() }
+      for try await bytes in responses.messages {
+        let response = try Response(serializedBytes: bytes)
+        guard let request = try next(response) else { return response }
+        queue.yield(try request.serializedBytes())
+      }
+      throw RPCError(code: .unavailable, message: "the call has ended without a result")
     }
   }
 }

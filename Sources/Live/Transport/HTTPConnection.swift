@@ -13,10 +13,11 @@ final class HTTPConnection: Connection {
   private let client: HTTPClient
   private let origin: String
   private let token: Token?
+  private let credentials: Credentials
 
   init(to address: Address, name: String, _ credentials: Credentials, usesHTTP2: Bool) {
     var config = HTTPClient.Configuration(
-      tlsConfiguration: credentials.tls?.client, redirectConfiguration: .disallow)
+      redirectConfiguration: .disallow)
     config.httpVersion = usesHTTP2 ? .automatic : .http1Only
     config.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = Self.poolSize
     config.connectionPool.idleTimeout = .seconds(30)
@@ -25,7 +26,7 @@ final class HTTPConnection: Connection {
     // The node's name is in the URL, so that its certificate is checked for that name.
     config.dnsOverride = [name: address.host]
     origin = credentials.tls == nil ? "http://\(address)" : "https://\(name):\(address.port)"
-    (client, token) = (HTTPClient(configuration: config), credentials.token)
+    (client, token, self.credentials) = (HTTPClient(configuration: config), credentials.token, credentials)
   }
 
   func close() { client.shutdown { [client] _ in withExtendedLifetime(client) {} } }
@@ -74,6 +75,8 @@ final class HTTPConnection: Connection {
     var request = HTTPClientRequest(url: "\(origin)\(method.path)")
     (request.method, request.body) = (.POST, .bytes(ByteBuffer(bytes: body)))
     request.headers = ["content-type": type, "faultline-timeout": "\(max(1, timeout.count / 1_000_000))ms"]
+    // The pool opens connections later too, when the first certificate may have expired.
+    request.tlsConfiguration = credentials.tls?.client
     if let token { request.headers.add(name: "authorization", value: token.header) }
     let response = try await client.execute(request, timeout: .nanoseconds(timeout.count) + .seconds(1))
     let answer = Array(buffer: try await response.body.collect(upTo: NodeConfiguration.batchLimit))

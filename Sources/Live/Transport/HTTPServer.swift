@@ -18,7 +18,7 @@ extension Router<ChannelContext> {
   /// Serves HTTP/1.1, and with TLS also HTTP/2.
   ///
   /// - Parameter tls: is asked for each connection.
-  func serve(on address: Address, _ gate: Gate, tls: @escaping @Sendable () -> TLSConfiguration? = { nil })
+  func serve(on address: Address, _ gate: Gate, tls: @escaping @Sendable () -> Credentials.TLS? = { nil })
     async throws
   {
     let http1 = HTTP1Channel.Configuration(additionalChannelHandlers: [gate.errorCounter()])
@@ -27,8 +27,11 @@ extension Router<ChannelContext> {
         return Gated(gate: gate) { HTTP1Channel(responder: responder, configuration: http1) }
       }
       return Gated(gate: gate) {
-        try HTTP2UpgradeChannel(
-          tlsConfiguration: tls() ?? first, configuration: .init(streamConfiguration: http1), responder: responder)
+        let tls = tls() ?? first
+        return try HTTP2UpgradeChannel(
+          tlsChannelConfiguration: .init(
+            tlsConfiguration: tls.server, customVerificationCallback: tls.check?.judgeClient),
+          configuration: .init(streamConfiguration: http1), responder: responder)
       }
     }
     let application = Application(
@@ -81,7 +84,7 @@ extension Response {
 }
 
 extension Encodable {
-  var json: [UInt8] {
+  package var json: [UInt8] {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     return Array((try? encoder.encode(self)) ?? Data())

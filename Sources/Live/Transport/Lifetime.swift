@@ -29,7 +29,7 @@ final class Lifetime: Sendable {
 }
 
 /// Runs a listener, whose end is always an error.
-func listening(on address: Address, _ serve: () async throws -> Void) async throws {
+func listening(on address: some CustomStringConvertible, _ serve: () async throws -> Void) async throws {
   var reason = "the socket was closed"
   do { try await serve() } catch {
     let cause = (error as? RuntimeError)?.cause ?? error

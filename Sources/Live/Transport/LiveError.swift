@@ -74,7 +74,9 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
   /// The libraries wrap their errors in private types, so only the texts tell the cause.
   private static let causes: KeyValuePairs = [
     "onnection refused": "connection refused",
-    "CERTIFICATE_VERIFY_FAILED": "its certificate has expired, or is not from an authority in `ca`",
+    "CERTIFICATE_VERIFY_FAILED":
+      "its certificate has expired, is revoked, has another ID, or is not from a trusted authority",
+    "No such file or directory": "there is no such socket",
     "failedToValidateHostname": "its certificate has another name", "_ALERT_": "it has refused this certificate",
     "WRONG_VERSION_NUMBER": "it does not use TLS",
     "connection preface": "it has closed the connection at once; check that both sides have the same `tls`",

@@ -48,7 +48,7 @@ final class File {
 }
 
 /// A folder in which each creation, replacement and removal is durable when it returns.
-package struct Folder {
+package struct Folder: Sendable {
   let path: String
 
   package init(creating path: String) throws(StorageError) {
@@ -59,7 +59,14 @@ package struct Folder {
     try parent.sync()
   }
 
-  subscript(name: String) -> String { "\(path)/\(name)" }
+  package subscript(name: String) -> String { "\(path)/\(name)" }
+
+  /// - Throws: if another process has locked the folder.
+  package func lockUntilExit() throws(StorageError) {
+    let file = try File(self["lock"])
+    guard file.lock() else { throw StorageError(path, "another process uses the folder") }
+    _ = Unmanaged.passRetained(file)
+  }
 
   func names() throws(StorageError) -> [String] {
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
@@ -69,7 +76,7 @@ package struct Folder {
   }
 
   /// - Returns: nil if there is no such file.
-  func read(_ name: String) throws(StorageError) -> [UInt8]? {
+  package func read(_ name: String) throws(StorageError) -> [UInt8]? {
     if access(self[name], F_OK) != 0, errno == ENOENT { return nil }
     guard let data = FileManager.default.contents(atPath: self[name]) else {
       throw StorageError(self[name], "cannot read it")
@@ -79,7 +86,9 @@ package struct Folder {
 
   /// After a crash the file has its old or its new content.
   package func replace(_ name: String, with bytes: [UInt8]) throws(StorageError) {
-    let file = try File(self[name + ".new"], O_WRONLY | O_CREAT | O_TRUNC)
+    // A file that is there already could have another mode, or be a link.
+    unlink(self[name + ".new"])
+    let file = try File(self[name + ".new"], O_WRONLY | O_CREAT | O_EXCL)
     try file.append(bytes)
     try file.sync()
     try StorageError.check(rename(file.path, self[name]), self[name], "replace it")

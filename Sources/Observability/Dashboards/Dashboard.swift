@@ -10,7 +10,7 @@ struct Dashboard {
   var showsTraces = true
   let panels: [Panel]
 
-  static var all: [Dashboard] { [overview, raft, mesh, crdt, comparison] }
+  static var all: [Dashboard] { [overview, raft, mesh, crdt, identity, comparison] }
 
   private static var overview: Dashboard {
     Dashboard(
@@ -89,6 +89,19 @@ struct Dashboard {
         .lines("Size of the state", .crdtSize),
         .lines("Syncs", .crdtSyncs),
         .heatmap("Duration of syncs", .crdtSyncDuration),
+      ])
+  }
+
+  private static var identity: Dashboard {
+    Dashboard(
+      name: "identity", title: "Identity",
+      panels: [
+        .lines("Issued SVIDs", .svidsIssued),
+        .lines("Duration of renewals", .svidRenewalDuration),
+        .lines("Sequence number of the bundle", .bundleSequence),
+        .totals("Failed calls of agents", .identityCallsFailed, by: ["reason"]),
+        .totals("Refused peers", .peersRefused, by: ["reason"]),
+        .totals("Remedies", .identityRemedies, by: ["remedy"]),
       ])
   }
 

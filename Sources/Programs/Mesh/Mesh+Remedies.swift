@@ -54,6 +54,7 @@ extension Mesh {
     case .failover: decide(Registry.Decision(subject, .drained), ticket, attempt, now, &effects)
     case .quarantine: decide(Registry.Decision(subject, .quarantined), ticket, attempt, now, &effects)
     case .release: decide(Registry.Decision(subject, .serving), ticket, attempt, now, &effects)
+    case .renew, .reattest, .revoke: preconditionFailure("a mesh has no such remedy")
     case .restart where subject != id:
       effects.append(.restart(Endpoint(subject)))
       isDone(&self)

@@ -162,6 +162,7 @@ extension Remedy {
     case .failover: (.failover, "failover")
     case .quarantine: (.quarantine, "quarantine")
     case .release: (.release, "release")
+    case .renew, .reattest, .revoke: preconditionFailure("a mesh has no such remedy")
     }
   }
 }
@@ -177,6 +178,7 @@ extension Series {
     case .loss: "mape_k.loss_ppm"
     case .liveness: "mape_k.liveness"
     case .service: "mape_k.service_ppm"
+    case .validity, .attestation, .trust: preconditionFailure("a mesh has no such metric")
     }
   }
 }

@@ -50,6 +50,7 @@ package protocol Fault: Hashable, Sendable {
   var endsWithProcess: Bool { get }
   /// The effects with which the fault is credited when they happen on its hosts while it acts.
   var effects: [FaultRecord.Effect] { get }
+  var scope: FaultScope { get }
 }
 
 extension Fault {
@@ -68,9 +69,10 @@ extension Fault {
   package var messageKinds: UInt16 { .max }
   package var endsWithProcess: Bool { false }
   package var effects: [FaultRecord.Effect] { [] }
+  package var scope: FaultScope { .program }
 
   /// The key of a fault whose value is a map of settings.
-  static func settings(
+  package static func settings(
     _ explanation: String, @KeyList<Self> keys: () -> [Key<Self>],
     check: @escaping @Sendable (inout Self, FieldReader) throws(ScenarioError) -> Void = { _, _ in }
   ) -> [Key<Self>] {

@@ -45,6 +45,17 @@ extension Fault {
     for key in keys(context) {
       if let field = fields.optional(key.name) { try key.read(field, &fault) }
     }
+    if fault.scope != .both, !context.hosts.companions.isEmpty {
+      var named: [String] = []
+      _ = fault.mapSelectors { selector in
+        if case .hosts(let hosts) = selector { named += hosts.map(context.hosts.name(of:)) }
+        return selector
+      }
+      if let name = named.first(where: context.hosts.companions.contains) {
+        throw try fields.required(key).error(
+          "this fault cannot act on '\(name)'; expected a host that runs the program")
+      }
+    }
     return FaultAction(fault)
   }
 

@@ -21,7 +21,7 @@ package struct HostState: Hashable, Sendable {
 
 /// A fault that acts at the moment, with its selectors resolved to hosts.
 package struct ActiveFault: Hashable, Sendable {
-  let number: UInt32
+  package let number: UInt32
   /// The index of the fault in the plan.
   package let index: Int
   /// The index of this occurrence in the fault's record.

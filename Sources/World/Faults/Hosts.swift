@@ -58,6 +58,8 @@ package struct Hosts: Sendable {
   package let clients: Int
   /// The names of hosts that are neither.
   package let services: [String]
+  /// The last of the services: the hosts on which only the companion runs.
+  package let companions: [String]
   package let program: ProgramTraits
   /// The names of the program's variants. The first one is that with which every node starts.
   package let variants: [String]
@@ -65,20 +67,21 @@ package struct Hosts: Sendable {
   private let numbers: [String: UInt32]
 
   package init(
-    nodes: [String], clients: Int = 0, services: [String] = [], program: ProgramTraits = ProgramTraits(name: ""),
+    nodes: [String], clients: Int = 0, services: [String] = [], companions: [String] = [],
+    program: ProgramTraits = ProgramTraits(name: ""),
     variants: [String] = [],
     groups: [FailureDomain: [HostGroup]] = [:]
   ) {
     self.nodes = nodes
     self.clients = clients
-    self.services = services
+    (self.services, self.companions) = (services + companions, companions)
     self.program = program
     self.variants = variants
     self.groups = groups
     var numbers: [String: UInt32] = [:]
     for (number, name) in nodes.enumerated() { numbers[name] = UInt32(number) }
     for client in 0..<clients { numbers["c\(client + 1)"] = UInt32(nodes.count + client) }
-    for (number, name) in services.enumerated() { numbers[name] = UInt32(nodes.count + clients + number) }
+    for (number, name) in self.services.enumerated() { numbers[name] = UInt32(nodes.count + clients + number) }
     self.numbers = numbers
   }
 
@@ -91,7 +94,8 @@ package struct Hosts: Sendable {
 
   package func name(of host: NodeID) -> String {
     let client = host.index - nodes.count
-    return client < 0 ? nodes[host.index] : client < clients ? "c\(client + 1)" : services[client - clients]
+    if services.indices.contains(client - clients) { return services[client - clients] }
+    return client < 0 ? nodes[host.index] : "c\(client + 1)"
   }
 
   /// Reads one name, or a list of names without duplicates.

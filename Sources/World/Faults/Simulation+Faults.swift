@@ -90,6 +90,14 @@ extension Simulation {
   /// Begins a fault. Returns false if its selector finds no target.
   private mutating func inject(_ waiting: FaultTracker.Waiting) -> Bool {
     guard let found = waiting.action.fault.resolved(by: targets(waiting.choiceKey)) else { return false }
+    begin(waiting, found)
+    if found.action.fault.scope != .program { changeCompanion { $0.begin(waiting, found) } }
+    return true
+  }
+
+  mutating func begin(_ waiting: FaultTracker.Waiting, _ found: ResolvedFault) {
+    let acts = plan.isCompanion || found.action.fault.scope != .companion
+    let hosts = found.hosts.filter { acts && $0.index < processes.count }
     let isInstant = waiting.action.isInstant
     faults.records[waiting.fault].occurrences.append(
       FaultRecord.Occurrence(
@@ -98,17 +106,16 @@ extension Simulation {
     let fault = ActiveFault(
       number: waiting.number, index: waiting.fault,
       occurrence: faults.records[waiting.fault].occurrences.count - 1, choiceKey: waiting.choiceKey,
-      action: found.action, hosts: found.hosts,
+      action: found.action, hosts: hosts,
       incarnations: found.action.fault.endsWithProcess
-        ? found.hosts.map { isUp($0.index) ? processes[$0.index].incarnation : ActiveFault.none } : [],
+        ? hosts.map { isUp($0.index) ? processes[$0.index].incarnation : ActiveFault.none } : [],
       links: found.links, effects: found.action.fault.effects.reduce(0) { $0 | 1 << UInt64($1.rawValue) })
     if !isInstant {
       advanceLeaks(of: fault)
       faults.active.append(fault)
     }
-    found.action.fault.begin(fault, in: &self)
+    if acts { found.action.fault.begin(fault, in: &self) }
     if !isInstant { update(fault) }
-    return true
   }
 
   /// Memory that has leaked so far is accounted for before the set of faults that leak it changes.
@@ -128,6 +135,7 @@ extension Simulation {
       return
     }
     guard let place = faults.active.firstIndex(where: { $0.number == number }) else { return }
+    changeCompanion { $0.endFault(number) }
     advanceLeaks(of: faults.active[place])
     let ended = endFault(at: place)
     update(ended)

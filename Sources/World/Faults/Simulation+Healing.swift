@@ -19,7 +19,13 @@ extension Simulation {
 
   @usableFromInline mutating func healCore() {
     guard healsCore, core.isEmpty else { return }
-    core = drawCore()
+    let core = drawCore()
+    heal(core)
+    changeCompanion { $0.heal(core) }
+  }
+
+  mutating func heal(_ core: ContiguousArray<Bool>) {
+    self.core = core
     faults.dropWaiting { _ in true }
     for place in faults.active.indices.reversed() { releaseCore(fromFaultAt: place) }
     // This must come after the loop above, when no active fault affects the hosts of the core any more.

@@ -127,7 +127,8 @@ extension Choices {
 extension Simulation {
   package func targets(_ choiceKey: PlannedFault.ChoiceKey) -> TargetChoice {
     TargetChoice(
-      processes: processes.map { ($0.state != .down, $0.status) },
+      processes: processes.map { ($0.state != .down, $0.status) }
+        + repeatElement((true, Status(tags: 0, epoch: 0)), count: hostCount - processes.count),
       nodes: plan.nodes, clients: processes.count - plan.nodes - plan.services, tags: plan.interface.tags,
       domains: plan.domains, choices: choices, fault: choiceKey.fault,
       occurrence: choiceKey.number)

@@ -6,14 +6,9 @@ extension Cause {
   /// The name of the cause in files.
   package var word: String {
     switch self {
-    case .cpuSaturation: "cpu_saturation"
-    case .runaway: "runaway"
-    case .memoryPressure: "memory_pressure"
-    case .linkLoss: "link_loss"
-    case .linkLatency: "link_latency"
     case .nodeDegraded: "node_degraded"
-    case .nodeDown: "node_down"
     case .recovered: "recovered"
+    default: summary.split(separator: " ").joined(separator: "_")
     }
   }
 }

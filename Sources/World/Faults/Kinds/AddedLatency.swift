@@ -8,6 +8,7 @@ package struct AddedLatency: SidedFault {
   package var from: Selector
   package var to: Selector
   package var added: Nanoseconds
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<AddedLatency>] {
     settings("Messages take longer than the links' own latency.") {

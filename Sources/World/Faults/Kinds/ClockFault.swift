@@ -7,6 +7,7 @@ package struct ClockFault: HostFault {
   package static let blank = ClockFault(hosts: .random, change: .step(.zero))
   package var hosts: Selector
   package var change: ClockChange
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<ClockFault>] {
     settings("Clocks jump, change their speed or stand still.") {

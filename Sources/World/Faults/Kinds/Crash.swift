@@ -6,6 +6,7 @@ package struct Crash: HostFault {
   package static let key = "crash"
   package static let blank = Crash(hosts: .random)
   package var hosts: Selector
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Crash>] {
     onlyHosts(
@@ -25,6 +26,7 @@ package struct PowerLoss: HostFault {
   package static let key = "power"
   package static let blank = PowerLoss(hosts: .random)
   package var hosts: Selector
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<PowerLoss>] {
     onlyHosts(

@@ -52,6 +52,7 @@ package struct LinkFault: SidedFault {
   package var from: Selector
   package var to: Selector
   package var change: LinkChange
+  package var scope: FaultScope { messageKinds == .max ? .both : .program }
 
   package static func keys(_ context: FaultContext) -> [Key<LinkFault>] {
     settings("Links behave differently for a while, as in [`network`](#network).") {

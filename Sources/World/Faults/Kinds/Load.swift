@@ -9,6 +9,7 @@ package struct Load: HostFault {
   /// In millionths, less than the whole.
   package var share: UInt64
   package var owner: Owner
+  package var scope: FaultScope { .both }
 
   package enum Owner: String, Sendable, CaseIterable { case process, host }
 
@@ -23,7 +24,7 @@ package struct Load: HostFault {
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    try context.refuseWithoutResources(field)
+    if context.hosts.companions.isEmpty { try context.refuseWithoutResources(field) }
   }
 
   package func name(_ hosts: Hosts) -> String {

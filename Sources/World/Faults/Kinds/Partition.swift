@@ -42,6 +42,7 @@ package struct Partition: Fault {
   package var holds: Bool
   /// If set, the links go up and down in turn while the fault lasts.
   package var flap: Flap?
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Partition>] {
     [

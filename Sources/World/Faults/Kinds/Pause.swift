@@ -6,6 +6,7 @@ package struct Pause: HostFault {
   package static let key = "pause"
   package static let blank = Pause(hosts: .random)
   package var hosts: Selector
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Pause>] {
     onlyHosts("The processes are paused, and their inputs wait.", context)
@@ -28,6 +29,7 @@ package struct Slow: HostFault {
   package static let blank = Slow(hosts: .random, each: .constant(.zero))
   package var hosts: Selector
   package var each: Distribution
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Slow>] {
     settings("Each message, timer and completed write keeps a process busy, and other inputs wait.") {

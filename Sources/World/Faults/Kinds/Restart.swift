@@ -6,6 +6,7 @@ package struct Restart: HostFault {
   package static let key = "restart"
   package static let blank = Restart(hosts: .random)
   package var hosts: Selector
+  package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Restart>] {
     onlyHosts("The processes crash and start again at once.", context)

@@ -1,0 +1,125 @@
+import ControlLoop
+import Identity
+import Node
+import Primitives
+import Telemetry
+
+extension Agent {
+  /// The agent's MAPE-K loop, and the remedies that it has ordered.
+  struct Healing {
+    fileprivate typealias Action = (ticket: Ticket, attempt: Int, remedy: Remedy, stolen: SymbolicSVID?)
+
+    fileprivate var loop: StandardLoop
+    fileprivate var orders = Outbox<Order>()
+    /// The remedies that wait for a call to succeed.
+    fileprivate var actions: [Action] = []
+    /// The last attack of each peer.
+    fileprivate var suspects: [NodeID: Contact] = [:]
+    /// When the quarantine of each peer ends.
+    fileprivate(set) var quarantined: [NodeID: UnixTime] = [:]
+    /// The remedies that began in the last step.
+    fileprivate(set) var begun: [Remedy] = []
+
+    init(loop: StandardLoop) { self.loop = loop }
+
+    /// The SVID that the agent should report next.
+    var stolenSVID: SymbolicSVID? { actions.first { $0.stolen != nil }?.stolen }
+
+    mutating func wake(at now: Instant) { loop.wake(at: now, LoopContext(), &orders) }
+
+    mutating func suspect(_ contact: Contact, at now: Instant) {
+      suspects[contact.peer] = contact
+      observe(Series(.trust, contact.peer), isGood: false, at: now)
+    }
+
+    mutating func succeeded(_ call: Call, at now: Instant) {
+      func isDone(_ action: Action) -> Bool {
+        switch call.kind {
+        case .issue: action.remedy == .renew
+        case .attest, .prove: action.remedy == .reattest
+        case .report: action.stolen?.serial == call.value
+        default: false
+        }
+      }
+      for action in actions where isDone(action) { complete(action, .done, at: now) }
+      actions.removeAll(where: isDone)
+    }
+
+    fileprivate mutating func complete(_ action: Action, _ outcome: ActionOutcome, at now: Instant) {
+      loop.completed(action.ticket, attempt: action.attempt, outcome, at: now, &orders)
+      loop.cycle(at: now, LoopContext(), &orders)
+    }
+
+    fileprivate mutating func observe(_ series: Series, isGood: Bool, at now: Instant) {
+      guard loop.analyzer.isSymptom(series) == isGood else { return }
+      if isGood { loop.forget(series) } else { loop.observe(Sample(series, 0, at: now)) }
+      loop.cycle(at: now, LoopContext(), &orders)
+    }
+  }
+
+  /// Gives the agent's own symptoms to its loop, and carries out what the loop orders.
+  mutating func heal(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
+    guard deployment.settings.hasLoop else { return }
+    // The expiry is near if half of the time that the policy leaves for a renewal has passed.
+    let share = (1 + deployment.settings.renewal.fraction.double) / 2
+    let warning = held.workload.map {
+      $0.svid.validity.notBefore + Int64(Double($0.svid.validity.lifetime) * share)
+    }
+    let isAttested = !isRevoked
+    healing?.begun = []
+    healing?.observe(Series(.validity, id), isGood: context.wall.unixTime < warning ?? .max, at: context.monotonic)
+    healing?.observe(Series(.attestation, id), isGood: isAttested, at: context.monotonic)
+    while let order = healing?.orders.popFirst() {
+      switch order {
+      case .perform(let ticket, let remedy, let subject, let attempt):
+        perform((ticket, attempt, remedy, nil), subject, &context)
+      case .abandon(let ticket): healing?.actions.removeAll { $0.ticket == ticket }
+      case .setTimer(let after): effects.append(.setTimer(Self.loopTimer, after: after))
+      case .report(let report): if context.telemetry { trace(report, &effects) }
+      case .revoke: break
+      }
+    }
+  }
+
+  private mutating func perform(_ action: Healing.Action, _ subject: NodeID, _ context: inout StepContext) {
+    var action = action
+    switch action.remedy {
+    case .renew: held.workload?.renewAt = 0
+    case .reattest: beginAttestation(&context)
+    case .revoke:
+      // Anybody can copy or forge a certificate. Only a proof of its key shows that its owner is compromised.
+      guard let contact = healing?.suspects[subject], contact.refusal == .breaks(.unexpectedID) else {
+        healing?.complete(action, .refused, at: context.monotonic)
+        return
+      }
+      action.stolen = contact.svid
+    default:
+      healing?.quarantined[subject] = context.wall.unixTime + deployment.settings.quarantine.wholeSeconds
+      versions.trusted += 1
+      healing?.observe(Series(.trust, subject), isGood: true, at: context.monotonic)
+      healing?.complete(action, .done, at: context.monotonic)
+    }
+    healing?.begun.append(action.remedy)
+    guard action.remedy != .quarantine else { return }
+    healing?.actions.append(action)
+    pausedUntil = .zero
+  }
+
+  private static let causes = Cause.allCases.map { StaticText(keeping: $0.summary) }
+  private static let remedies = Remedy.allCases.map { StaticText(keeping: "\($0)") }
+
+  private func trace(_ report: Report, _ effects: inout Effects<Spire>) {
+    func span(_ id: Incident.ID, _ subject: NodeID) -> SpanKey {
+      SpanKey(.identityIncident, UInt64(id.rawValue), subject.rawValue)
+    }
+    switch report {
+    case .diagnosed(let id, let cause, let subject):
+      effects.report(.start(span(id, subject)))
+      effects.report(.annotate(span(id, subject), "incident.cause", .text(Self.causes[Int(cause.rawValue)])))
+    case .began(_, let remedy, _, _):
+      effects.report(.add(SeriesKey(.identityRemedies, Self.remedies[Int(remedy.rawValue)])))
+    case .closed(let id, _, let subject, _): effects.report(.end(span(id, subject), .ok))
+    default: break
+    }
+  }
+}

@@ -1,0 +1,128 @@
+import Identity
+import Node
+import Primitives
+import Raft
+import RaftHosting
+import Telemetry
+
+/// A server of the simulated SPIRE. Only the leader serves agents. It takes no snapshots.
+struct Server {
+  private static let checkTimer = TimerID(3)
+  private static let checkInterval = Nanoseconds.seconds(5)
+  /// Slow, because runs about certificates last for hours.
+  private static let rules = Rules(
+    timing: try! Timing(electionTimeout: .seconds(3), .seconds(6), heartbeat: .seconds(1)))
+
+  private(set) var authority: Authority
+  private var raft: Raft
+  private var host = RaftHost(firstTimer: TimerID(0), slot: 0)
+  private var applied: LogIndex = 0
+  /// The calls that wait for the processor, which finishes them in order.
+  private var signing = Outbox<Call>()
+  private var signed: UInt64 = 0
+  /// The orders of administrators that are not known to be committed.
+  private var orders: [Call] = []
+
+  init(_ id: NodeID, _ authority: Authority) {
+    self.authority = authority
+    raft = Raft(id: id, members: authority.deployment.servers, rules: Self.rules)
+  }
+
+  /// Whether the server leads, and has applied everything that earlier leaders committed.
+  private var isServing: Bool { raft.role == .leader && applied > 0 && raft.log.term(at: applied) == raft.term }
+
+  var details: [(name: StaticText, value: Detail)] {
+    [
+      ("health", isServing ? "serving" : "not serving"), ("term", .number(raft.term)),
+      ("signing root", .number(UInt64(authority.schedule.active.number))),
+      ("waiting calls", .number(UInt64(signing.count))), ("revoked", "\(authority.registry.revoked.map(\.serial))"),
+    ]
+  }
+
+  mutating func step(_ input: Input<Spire>, _ context: inout StepContext, _ effects: inout Effects<Spire>) {
+    let now = context.monotonic
+    switch input {
+    case .started(let disk):
+      let found = RecoveredRaft(disk) { if case .raft(let record) = $0 { record } else { nil } }
+      raft = raft.restarted(with: found, restarts: disk.restarts)
+      raft.start(at: now, &host.actions)
+      // In a cold start, the program's messages are refused until there is a leader, so the
+      // first election does not wait for a timeout.
+      if disk.restarts == 0, raft.id == authority.deployment.servers[0] {
+        raft.electionTimerFired(at: now, &host.actions)
+      }
+      effects.append(.setTimer(Self.checkTimer, after: Self.checkInterval))
+    case .timerFired(Self.checkTimer):
+      check(&context)
+      effects.append(.setTimer(Self.checkTimer, after: Self.checkInterval))
+    case .timerFired(let timer): host.timerFired(timer, &raft, at: now, &effects)
+    case .writeCompleted(let token): raft.writeCompleted(token.rawValue, at: now, &host.actions)
+    case .message(.raft(let message), let peer): raft.receive(message, from: peer.host, at: now, &host.actions)
+    case .message(.call(let call), let agent): serve(call, of: agent, &context, &effects)
+    case .message(.fetch, let responder) where isServing:
+      effects.send(.statement(authority.revocationList(at: context.wall.unixTime)), to: responder)
+    case .workDone: if let call = signing.popFirst() { propose(call, &context) }
+    case .admin(let order as Call):
+      orders.append(order)
+      propose(order, &context)
+    default: break
+    }
+    carryOutActions(&context, &effects)
+  }
+
+  private mutating func serve(
+    _ call: Call, of agent: Endpoint, _ context: inout StepContext, _ effects: inout Effects<Spire>
+  ) {
+    guard isServing else {
+      let leader = raft.leader.flatMap(authority.deployment.servers.firstIndex).map(UInt64.init)
+      return effects.send(.reply(authority.reply(to: call, .notLeader, value: leader)), to: agent)
+    }
+    guard call.kind == .sync else {
+      signing.append(call)
+      signed += 1
+      return effects.append(.work(WorkID(signed), Demand(time: authority.deployment.settings.issueTime, memory: 0)))
+    }
+    var call = call
+    call.time = context.wall.unixTime
+    effects.send(.reply(authority.sync(call)), to: agent)
+  }
+
+  /// Proposes the orders that are still open, and the next step of the roots' rollover if it is due.
+  private mutating func check(_ context: inout StepContext) {
+    orders.removeAll { [done = authority.orders] in done.contains($0.number) }
+    guard isServing else { return }
+    for order in orders { propose(order, &context) }
+    var schedule = authority.schedule
+    if schedule.advance(to: context.wall.unixTime) { propose(Call(kind: .advanceRoots), &context) }
+  }
+
+  /// If the proposal fails, the agent's timeout or the next check repeats it.
+  private mutating func propose(_ call: Call, _ context: inout StepContext) {
+    var (call, writer) = (call, WireWriter())
+    call.time = context.wall.unixTime
+    call.encode(into: &writer)
+    _ = raft.propose(writer.bytes, &host.actions)
+  }
+
+  private mutating func carryOutActions(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
+    while let action = host.next(&raft, &context, &effects, record: { .raft($0) }) {
+      switch action {
+      case .send(let message, let peer, let after):
+        effects.send(.raft(message), to: Endpoint(peer), after: after.map(WriteToken.init))
+      case .sync(let number): host.sync(WriteToken(number), &effects)
+      case .commit(let last): while applied < last { applyNext(context, &effects) }
+      default: break
+      }
+    }
+  }
+
+  private mutating func applyNext(_ context: StepContext, _ effects: inout Effects<Spire>) {
+    applied += 1
+    var reader = WireReader(raft.log[applied].command)
+    // The first entry of a term is no call.
+    guard let call = try? Call.decode(from: &reader), let reply = authority.apply(call), isServing
+    else { return }
+    effects.send(.reply(reply), to: Endpoint(NodeID(call.host)))
+    if context.telemetry, reply.svid != nil { effects.report(.add(SeriesKey(.svidsIssued))) }
+  }
+}

@@ -1,0 +1,24 @@
+faultline: 1
+name: authority-down
+description: All servers are down for almost half of a lifetime, and the clocks are up to ten minutes apart. No node loses service.
+duration: 2h
+cluster:
+  nodes: 3
+  program: raft-kv
+  raft: {election_timeout: 5s..10s, heartbeat: 2s}
+workload: {clients: 2, rate: 0.2/s, timeout: 30s, start: 1m}
+clocks: {offset: 5m}
+identity:
+  # A receiver whose clock is ten minutes behind the server's must accept a new SVID.
+  backdate: 10m
+  # Of the 70 minutes, 30 are left for the outage, 10 for the clocks and 2 for the back-off.
+  renew_at: 40%
+faults:
+  - {at: 20m, for: 1799s, crash: [spire1, spire2, spire3]}
+  - {at: 72m, for: 1799s, crash: [spire1, spire2, spire3]}
+expect:
+  - safety
+  - linearizable
+  - {measure: wrongly_refused, at_most: 0}
+  - {measure: renewal_time, at_least: 2m}
+  - {measure: availability, at_least: 100%}

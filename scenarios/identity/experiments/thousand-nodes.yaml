@@ -1,0 +1,10 @@
+faultline: 1
+name: thousand-nodes
+description: An hour of a mesh of a thousand nodes, to measure what `identity` costs. Each node renews its SVID twice.
+duration: 1h
+cluster:
+  nodes: 1000
+  program: mesh
+  mesh: {topology: {random: {degree: 8}}, hello: 1s}
+network: {transport: datagram, latency: {uniform: [1ms, 5ms]}}
+expect: [safety]

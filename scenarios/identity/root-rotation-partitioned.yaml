@@ -1,0 +1,18 @@
+faultline: 1
+name: root-rotation-partitioned
+description: A root is replaced while a node is cut off. The node no longer trusts the servers, until its control loop attests again.
+duration: 90m
+cluster:
+  nodes: 6
+  program: gossip
+  gossip: {interval: 5s, fanout: 2, rumours: 20}
+identity: {svid_ttl: 20m, rebootstrap: true}
+faults:
+  - {at: 5m, for: 25m, partition: {groups: [[n1], [spire1, spire2, spire3]]}}
+  - {at: 6m, rotate_root: {activate_after: 2m, retire_after: 20m}}
+expect:
+  - safety
+  - {measure: reattestations, at_least: 1}
+  - {measure: lockout_time, at_least: 5m}
+  - {measure: lockout_time, at_most: 25m}
+  - converges: {within: 5m}

@@ -1,0 +1,17 @@
+faultline: 1
+name: skew-at-expiry
+description: The clock of one node is set back by 40 minutes. It refuses new SVIDs as not yet valid, and renews its own too late.
+duration: 3h
+cluster:
+  nodes: 6
+  program: gossip
+  gossip: {interval: 5s, fanout: 2, rumours: 20}
+identity: {}
+faults:
+  - {at: 10m, clock: {nodes: n2, step: -40m}}
+  - {at: 90m, clock: {nodes: n2, step: 40m}}
+expect:
+  - safety
+  - {measure: lockout_time, at_least: 30m}
+  - {measure: lockout_time, at_most: 80m}
+  - converges: {within: 3m}
