@@ -117,6 +117,7 @@ public final class Cluster<N: Sendable> {
     do { scenario = try self.scenario(of: settings, duration) } catch {
       throw ClusterError("\(error.message), in\n\(error.file)")
     }
+    if let obstacle = scenario.obstacle { throw ClusterError("the cluster cannot run: \(obstacle)") }
     let seed = Simulated.seed
     let run = Run(scenario, seed: seed, telemetry: recordsTelemetry ? nil : .off)
     var simulation = settings.simulation(

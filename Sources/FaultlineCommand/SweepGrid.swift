@@ -32,14 +32,17 @@ struct SweepGrid {
     }
     let given = try ScenarioFiles.settings(settings)
     let files = try ScenarioFiles.each(paths) { path throws(ScenarioError) in
-      var points: [String] = []
-      let scenario = try ScenarioReader.read(path: path, settings: given) { points.append(ScenarioWriter.yaml($0)) }
-      return (file: ScenarioFile(path: path, scenario: scenario), points: points)
+      var (points, impossible): ([String], Scenario?) = ([], nil)
+      let scenario = try ScenarioReader.read(path: path, settings: given) {
+        points.append(ScenarioWriter.yaml($0))
+        if $0.identity?.settings.obstacle != nil { impossible = $0 }
+      }
+      return (file: ScenarioFile(path: path, scenario: scenario), points: points, impossible: impossible)
     }
     var grid = SweepGrid()
     var places: [String: String] = [:]
-    for (file, points) in files {
-      try file.scenario.requireMachine(file.path)
+    for (file, points, impossible) in files {
+      try (impossible ?? file.scenario).requireMachine(file.path)
       let name = file.scenario.name
       if let other = places[name] {
         throw CommandError(

@@ -165,7 +165,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .svidRenewalDuration:
       (
         "spiffe_svid_renewal_duration_seconds", .histogram, [],
-        "The time from an agent's first request for an SVID until it has one."
+        "The time from when an agent finds a renewal due until it has the SVID."
       )
     case .svidsIssued: ("spiffe_svid_issuance", .counter, [], "SVIDs that the server sent to agents.")
     case .identityCallsFailed:

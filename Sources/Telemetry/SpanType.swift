@@ -138,7 +138,7 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
         "Live nodes only: a call of the API. The span has the name and the attributes that the semantic conventions give it, such as `POST /v1/put`."
       )
     case .renewal:
-      Definition("spiffe.svid_renewal", "From an agent's first request for its workload's SVID until it has one.")
+      Definition("spiffe.svid_renewal", "From when an agent finds its workload's SVID due until it has a new one.")
     case .identityIncident:
       Definition(
         "spiffe.incident", host: "incident.subject",

@@ -78,6 +78,11 @@ struct AuthenticatedLinkTests {
     #expect(try run("root-rotation-partitioned", ("identity.\(key)", value)).greatest("lockout_time") > 3_600e9)
   }
 
+  @Test("A renewal that waits behind that of the agent's own SVID is measured")
+  func waitingRenewal() throws {
+    #expect(try run("authority-down", ("ties", "sequence"), ("seed", "35")).greatest("renewal_time") > 120e9)
+  }
+
   @Test("Jitter keeps the agents from renewing at once")
   func jitter() throws {
     #expect(

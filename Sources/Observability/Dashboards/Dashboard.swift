@@ -96,7 +96,7 @@ struct Dashboard {
     Dashboard(
       name: "identity", title: "Identity",
       panels: [
-        .lines("Issued SVIDs", .svidsIssued),
+        .lines("Issued SVIDs", .svidsIssued, Panel.cluster),
         .lines("Duration of renewals", .svidRenewalDuration),
         .lines("Sequence number of the bundle", .bundleSequence),
         .totals("Failed calls of agents", .identityCallsFailed, by: ["reason"]),

@@ -47,8 +47,8 @@ struct Agent {
   private var syncAt = Instant.zero
   /// The key with which the agent attests; nil if it does not have to attest.
   var attestationKey: UInt64?
-  /// When the agent first asked for the SVID that it waits for.
-  private var renewingSince: Instant?
+  /// When the agent found the workload's SVID due; nil if it is not.
+  private(set) var renewingSince: Instant?
   private(set) var isRevoked = false
   private var lastFailure: StaticText?
 
@@ -118,18 +118,21 @@ struct Agent {
   private mutating func callOrWait(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     let (now, wall) = (context.monotonic, context.wall.unixTime)
     if held.own == nil { beginAttestation(&context) }
+    let (own, workload) = (held.own?.renewAt ?? 0, held.entry == nil ? .max : held.workload?.renewAt ?? 0)
+    // The workload waits from now on, even if a pause or another call comes first.
+    if wall >= workload {
+      if renewingSince == nil, context.telemetry { effects.report(.start(SpanKey(.renewal))) }
+      renewingSince = renewingSince ?? now
+    }
     guard now >= pausedUntil else {
       return effects.append(
         .setTimer(Self.callTimer, after: min(pausedUntil - now, deployment.settings.syncInterval)))
     }
-    let (own, workload) = (held.own?.renewAt ?? 0, held.entry == nil ? .max : held.workload?.renewAt ?? 0)
     if let attestationKey {
       send(Call(kind: .attest, value: attestationKey), &effects)
     } else if wall >= own {
       send(Call(kind: .renewAgent), &effects)
     } else if wall >= workload {
-      if renewingSince == nil, context.telemetry { effects.report(.start(SpanKey(.renewal))) }
-      renewingSince = renewingSince ?? now
       send(Call(kind: .issue), &effects)
     } else if let stolen = healing?.stolenSVID {
       send(Call(kind: .report, value: stolen.serial, detail: UInt64(stolen.subject)), &effects)

@@ -26,7 +26,7 @@ extension Scenario.Measure {
     "For each revocation and each successful impersonation, the time until the last such message was accepted.")
   static let svidRenewals = Self("svid_renewals", .count, "SVIDs that workloads got after their first one.")
   static let renewalTime = Self(
-    "renewal_time", .duration, "The time from an agent's first request for such an SVID until it had one.")
+    "renewal_time", .duration, "The time from when an agent found such a renewal due until it had the SVID.")
   static let renewalPeak = Self("renewal_peak", .count, "The most renewals within one second.")
   static let revocations = Self(
     "revocations", .count, "How often the SVIDs of a host were revoked, by a fault or a control loop.")

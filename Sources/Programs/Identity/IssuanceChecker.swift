@@ -41,7 +41,7 @@ struct IssuanceChecker: Checker {
   private(set) var changes: [Change] = []
   /// The serial number of the last SVID of each workload; nil before its first one.
   private var serials: [UInt64?]
-  /// Since when each agent has asked for its workload's SVID.
+  /// Since when each agent has waited for its workload's SVID.
   private var waiting: [Instant?]
   private var renewals: [(at: Instant, took: Nanoseconds)] = []
   private var remedies = Remedy.allCases.map { _ in 0.0 }
@@ -83,14 +83,13 @@ struct IssuanceChecker: Checker {
         if let since = waiting[process].take() { renewals.append((now, now - since)) }
         serials[process] = serial
       }
+      let isDue = serials[process] != nil && program.agent?.renewingSince != nil
+      waiting[process] = isDue ? waiting[process] ?? now : nil
     }
     effects.items.lendEach { effect in
       guard case .send(let message, _, _, _) = effect else { return }
       if case .reply(let reply) = message, let svid = reply.svid {
         record.add(svid, isBanned: isBanned(svid.subject, before: svid.serial), at: now)
-      }
-      if case .call(let call) = message, call.kind == .issue, serials[process] != nil {
-        waiting[process] = waiting[process] ?? now
       }
     }
   }
