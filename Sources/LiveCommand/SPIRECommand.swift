@@ -106,6 +106,9 @@ struct SPIRECommand: ParsableCommand {
             throw LiveError(.permissionDenied, "this process only gets \(context.identities)")
           }
           if let write {
+            if identities.count > 1 {
+              Terminal.tell("writing the first of these SVIDs; --id chooses another one\n")
+            }
             try first.write(to: write, context.bundles.first { $0.trustDomain == first.svid.id.trustDomain })
           }
           for identity in identities { try identity.show() }

@@ -69,6 +69,8 @@ package struct InputRecording: Sendable {
 
   package let header: Header
   package private(set) var steps: [Step] = []
+  /// The size of an incomplete last block.
+  private(set) var unreadBytes = 0
 
   /// The part of a file that consists of whole blocks. Another file can be appended to it.
   package static func wholeBlocks(of bytes: [UInt8]) -> ArraySlice<UInt8> {
@@ -93,6 +95,7 @@ package struct InputRecording: Sendable {
       // A damaged length must not pass for an incomplete end. The frame after it has the length too.
       let rest = Array(bytes[position...].dropFirst(4))
       if let size = Frame.contentSize(of: rest), size <= rest.count - Frame.headerSize { throw Frame.Fault.header }
+      if !recordings.isEmpty { recordings[recordings.count - 1].unreadBytes = bytes.count - position }
     } catch {
       throw ScenarioError(
         at: Place(file: file),

@@ -121,7 +121,9 @@ package struct RecordedNodes {
         } else { "" }
       return Finding(
         name: "replay of \(nodes[recording.header.process])", outcome: .held,
-        detail: "\(steps)\(start) had the recorded effects, up to the digest \(Digest.hexadecimal(digest))")
+        detail: "\(steps)\(start) had the recorded effects, up to the digest \(Digest.hexadecimal(digest))"
+          + (recording.unreadBytes == 0
+            ? "" : "; the file ends within a block, whose \(recording.unreadBytes) bytes were not replayed"))
     }
     guard let result = run.judge(cluster, adding: findings) else { throw Run.Interrupted() }
     return (result, cluster.simulation.eventTrace())

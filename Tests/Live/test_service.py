@@ -56,6 +56,7 @@ def test_a_job_cannot_use_the_machine_or_run_without_end(service, tmp_path):
     for scenario, reason in ((server, "runs no external programs"), ("extends: /etc/passwd", "reads no other files")):
         assert reason in service.post("/jobs", json={"scenario": scenario}).json()["message"]
     assert service.post("/jobs", json=ENDLESS | {"seeds": "--help"}).status_code == 400
+    assert service.post("/jobs", json=ENDLESS | {"knd": "sweep"}).status_code == 400
     assert service.post("/jobs", json=ENDLESS, headers={"origin": "http://example.org"}).status_code == 403
     assert token not in service.get("/files/%2e%2e/token").text
     service.post("/jobs", json=ENDLESS)

@@ -255,7 +255,6 @@ def test_the_commands_of_the_docs_print_what_they_show(page, tmp_path):
         for line, shown in examples:
             if line.endswith("&"):
                 servers.append(background(*line.split()[1:-1], log=tmp_path / "log", cwd=tmp_path))
-                eventually((tmp_path / "results/spire/admin.sock").exists)
                 continue
             done = subprocess.run(line, shell=True, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
             pattern = ".*".join(map(re.escape, re.sub("^    ", "", shown, flags=re.MULTILINE).split("…")))

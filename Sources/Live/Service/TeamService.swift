@@ -34,7 +34,10 @@ package struct TeamService: Sendable {
       guard let body = try await request.bytes(limit: 256 << 10) else {
         throw LiveError(.tooLarge, "a job has at most 256 KiB")
       }
-      guard let submission = try? JSONDecoder().decode(JobQueue.Submission.self, from: Data(body)) else {
+      let keys = try? JSONDecoder().decode([String: String?].self, from: Data(body)).keys
+      guard keys?.allSatisfy(["scenario", "kind", "seeds"].contains) == true,
+        let submission = try? JSONDecoder().decode(JobQueue.Submission.self, from: Data(body))
+      else {
         throw LiveError(
           .invalidArgument,
           "expected JSON with the texts scenario, and optionally kind (run, sweep or live) and seeds")
