@@ -27,7 +27,7 @@ func cryptography(_ product: String, _ package: String) -> Target.Dependency {
 let programs = [
   program("RaftKV", ["RPC", "Raft", "Compression", "KeyValue", "RaftHosting"]),
   program("Gossip", []),
-  program("Replica", ["CRDT"]),
+  program("Replica", ["CRDT", "Replication"]),
   program("Mesh", ["Raft", "CRDT", "Membership", "Routing", "ControlLoop", "KeyValue", "RaftHosting"]),
   program("Identity", ["RPC", "Raft", "RaftHosting", "ControlLoop", "Identity", "Certificates"]),
   program("External", ["KeyValue", "Processes"]),
@@ -64,6 +64,7 @@ let package = Package(
     .executable(name: "faultline", targets: ["Command"]),
     .executable(name: "faultline-live", targets: ["LiveCommand"]),
     .library(name: "Faultline", targets: ["Faultline"]),
+    .library(name: "Replication", targets: ["Replication"]),
     .library(name: "Certificates", targets: ["Certificates", "Identity"]),
     .library(name: "Live", targets: ["Live"]),
     .library(name: "FaultlineTesting", targets: ["FaultlineTesting"]),
@@ -118,6 +119,7 @@ let package = Package(
     floor("KeyValue", ["Primitives", "Telemetry", "Node"]),
     floor("Histories", ["Primitives"]),
     floor("RaftHosting", ["Primitives", "Language", "Node", "Raft"]),
+    floor("Replication", ["CRDT", "Compression"]),
     floor("Transcripts", ["Primitives", "Raft"]),
     floor("Scenarios", ["Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"]),
     // Real processes on virtual time
@@ -214,7 +216,7 @@ let package = Package(
       name: "faultline-bench",
       dependencies: [
         "Faultline", "Primitives", "Node", "Raft", "Kernel", "World", "KeyValue", "Scenarios", "RaftKVProgram",
-        "MeshProgram", "Reports",
+        "MeshProgram", "Reports", "Replication", "Compression",
         "ScenarioLanguage", "Experiments", arguments,
       ],
       // Compiled by the benchmark itself, when it runs.
@@ -228,7 +230,7 @@ let package = Package(
     tests("IdentityTests", ["Primitives", "Identity", "IdentityProgram"]),
     tests("RPCTests", ["Primitives", "RPC"]),
     tests("RaftTests", ["Primitives", "Raft", "Transcripts"], exclude: ["Transcripts"], simulates: true),
-    tests("CRDTTests", ["Primitives", "CRDT"], simulates: true),
+    tests("CRDTTests", ["Primitives", "CRDT", "Replication"], simulates: true),
     tests("MembershipTests", ["Primitives", "Membership"], simulates: true),
     tests("ControlLoopTests", ["Primitives", "ControlLoop"]),
     tests("RoutingTests", ["Primitives", "Routing"], simulates: true),
@@ -237,13 +239,14 @@ let package = Package(
       [
         "Primitives", "Telemetry", "Node", "RPC", "Raft", "CRDT", "Membership", "Routing", "ControlLoop",
         "KeyValue",
-        "RaftHosting", "RaftKVProgram", "GossipProgram", "ReplicaProgram", "MeshProgram",
+        "RaftHosting", "RaftKVProgram", "GossipProgram", "ReplicaProgram", "MeshProgram", "Replication",
       ]),
     tests(
       "CheckersTests",
       [
         "Primitives", "Telemetry", "Node", "Raft", "CRDT", "Membership", "Routing", "ControlLoop", "KeyValue",
         "RaftHosting", "Histories", "Scenarios", "RaftKVProgram", "GossipProgram", "ReplicaProgram", "MeshProgram",
+        "Replication",
       ], simulates: true),
     tests("WorldTests", ["Primitives", "Telemetry", "Node", "RPC", "Kernel", "World"], simulates: true),
     tests(

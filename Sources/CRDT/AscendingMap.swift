@@ -15,7 +15,7 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
     }
   }
 
-  @usableFromInline package internal(set) var entries: ContiguousArray<Entry> = []
+  @usableFromInline package var entries: ContiguousArray<Entry> = []
 
   @inlinable
   package init() {}

@@ -1,4 +1,6 @@
-import Primitives
+@_exported import Primitives
+
+// Generic members of this module are inlinable, because the program `crdt` is seven times slower if they are not specialized.
 
 /// A value that replicas change independently and merge later: a state-based CRDT, with states that form a
 /// join-semilattice.
@@ -10,7 +12,9 @@ import Primitives
 /// section 4). `VersionVector` is an exception: its delta also stands for all earlier changes of the replica. A type
 /// that contains a version vector must therefore receive the deltas of each replica without gaps, as `DeltaSync` sends
 /// them.
-@usableFromInline package protocol CRDT: WireValue, Hashable {
+///
+/// A type of your own needs `init`, `merge`, `encode` and `decode`.
+public protocol CRDT: WireValue, Hashable {
   /// Creates the bottom value, the initial state of every replica. Merging it into another value changes nothing.
   init()
 
@@ -18,61 +22,74 @@ import Primitives
   ///
   /// - Returns: whether this value has changed.
   @discardableResult
-  @inlinable
   mutating func merge(_ other: Self) -> Bool
+
+  /// The number of removed elements and keys that are remembered until `collect` forgets them.
+  var tombstones: Int { get }
+
+  /// Forgets the tombstones that `stable` has too. No value changes.
+  ///
+  /// - Parameter stable: an earlier state of this replica that is causally stable: all other replicas have merged it, and this one
+  ///   has merged all changes that they made before that. `Replicator` finds such states.
+  /// - Returns: the delta, which has to reach each replica before any later change of this one.
+  mutating func collect(stable: Self) -> Self
+
+  /// Writes a short description of this state, from which another replica can tell what is missing here.
+  func encodeDigest(into writer: inout WireWriter)
+
+  /// Reads another replica's digest, and returns a delta with all that this state would add there (Enes et al., "Join
+  /// decompositions for efficient synchronization of CRDTs after a network partition", 2016).
+  func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self
+
+  /// The concurrent writes between which a person has to choose.
+  var conflicts: [Conflict] { get }
 }
 
 extension CRDT {
+  /// The result of `merge`, as a new value.
   @inlinable
-  package func merged(with other: Self) -> Self {
+  public func merged(with other: Self) -> Self {
     var merged = self
     merged.merge(other)
     return merged
   }
-}
 
-/// A value that can be encoded in messages and folded into digests.
-@usableFromInline package protocol WireValue: Sendable {
-  /// Exactly the number of bytes that `encode` writes.
-  var wireSize: Int { get }
-  @inlinable
-  func encode(into writer: inout WireWriter)
-  /// - Throws: if the bytes are not a valid encoding.
-  static func decode(from reader: inout WireReader) throws(WireError) -> Self
-  @inlinable
-  func fold(into digest: inout Digest)
-}
+  public var tombstones: Int { 0 }
+  public mutating func collect(stable: Self) -> Self { Self() }
+  public var conflicts: [Conflict] { [] }
 
-extension UInt64: WireValue {
-  @inlinable
-  package var wireSize: Int { 8 }
-  @inlinable
-  package func encode(into writer: inout WireWriter) { writer.write(self) }
-  @inlinable
-  package static func decode(from reader: inout WireReader) throws(WireError) -> UInt64 { try reader.word64() }
-  @inlinable
-  package func fold(into digest: inout Digest) { digest.fold(self) }
-}
+  /// The digest is a hash, so the difference is all or nothing.
+  public func encodeDigest(into writer: inout WireWriter) { encodeHash(into: &writer) }
 
-/// Encoded as one byte, 0 for nil and 1 for a value, followed by the value.
-extension Optional: WireValue where Wrapped: WireValue {
-  @inlinable
-  package var wireSize: Int { 1 + (self?.wireSize ?? 0) }
-
-  @inlinable
-  package func encode(into writer: inout WireWriter) {
-    writer.write(UInt8(self == nil ? 0 : 1))
-    self?.encode(into: &writer)
+  public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {
+    try hasHash(in: &reader) ? Self() : self
   }
 
-  @inlinable
-  package static func decode(from reader: inout WireReader) throws(WireError) -> Wrapped? {
-    try reader.flag() ? try Wrapped.decode(from: &reader) : nil
+  @usableFromInline func encodeHash(into writer: inout WireWriter) {
+    let (high, low) = hash
+    writer.write(high)
+    writer.write(low)
   }
 
-  @inlinable
-  package func fold(into digest: inout Digest) {
-    digest.fold(self == nil ? 0 : 1)
-    self?.fold(into: &digest)
+  @usableFromInline func hasHash(in reader: inout WireReader) throws(WireError) -> Bool {
+    try (reader.word64(), reader.word64()) == hash
+  }
+
+  private var hash: (UInt64, UInt64) {
+    var digest = Digest()
+    fold(into: &digest)
+    return digest.words
+  }
+}
+
+/// Concurrent writes of different values to a `ReviewedRegister`. The next write to it resolves the conflict.
+public struct Conflict: Hashable, Sendable {
+  /// The names of the fields and the keys that lead to the register.
+  public internal(set) var path: [String] = []
+  /// Each value as text, with the replica that wrote it.
+  public let alternatives: [Sibling<String>]
+
+  @usableFromInline func within(_ name: String) -> Conflict {
+    Conflict(path: [name] + path, alternatives: alternatives)
   }
 }

@@ -1,80 +1,135 @@
-import Primitives
+/// A set of dots, such as the changes that a replica knows. It is a dotted version vector: one range for each replica, and
+/// further ones after gaps (Almeida et al., section 7.2).
+public struct CausalContext: Sendable {
+  /// Consecutive dots of one replica.
+  @usableFromInline struct Span: Hashable, Sendable {
+    let replica: ReplicaID
+    var first: UInt64, last: UInt64
 
-/// The set of known changes, which may have gaps: a version vector for the changes before the first gap, and individual
-/// dots beyond it (Almeida et al., section 7.2).
-@usableFromInline package struct CausalContext: Sendable {
-  @usableFromInline package private(set) var vector = VersionVector()
-  /// The known changes after a gap, in ascending order. `compact` moves a dot into the vector once it directly follows
-  /// it.
-  @usableFromInline var cloud = AscendingMap<Dot, Nothing>()
-
-  @usableFromInline package init() {}
-
-  @usableFromInline package func contains(_ dot: Dot) -> Bool { vector.contains(dot) || cloud[dot] != nil }
-
-  @usableFromInline package mutating func insert(_ dot: Dot) {
-    guard !contains(dot) else { return }
-    cloud[dot] = Nothing()
-    compact()
+    func ends(before dot: Dot) -> Bool { (replica, last) < (dot.replica, dot.number) }
   }
 
-  @usableFromInline package mutating func next(_ replica: ReplicaID) -> Dot {
-    let dot = Dot(replica, vector[replica] + 1)
-    insert(dot)
-    return dot
+  /// In ascending order, with a gap between any two.
+  @usableFromInline private(set) var spans: ContiguousArray<Span> = []
+
+  public init() {}
+
+  /// - Parameter spans: in any order; they may overlap.
+  @usableFromInline init(_ spans: some Sequence<Span>) {
+    for span in spans.sorted(by: { ($0.replica, $0.first) < ($1.replica, $1.first) }) { append(span) }
   }
 
-  /// Moves the dots that no longer follow a gap into the vector.
-  @usableFromInline mutating func compact() {
-    var rest = AscendingMap<Dot, Nothing>()
-    for dot in cloud.entries.map(\.key) where !vector.contains(dot) {
-      if dot.number == vector[dot.replica] + 1 { vector[dot.replica] = dot.number } else { rest[dot] = Nothing() }
+  public var isEmpty: Bool { spans.isEmpty }
+
+  /// The dots, in ascending order.
+  public var ranges: [(replica: ReplicaID, numbers: ClosedRange<UInt64>)] {
+    spans.map { ($0.replica, $0.first...$0.last) }
+  }
+
+  public func contains(_ dot: Dot) -> Bool {
+    let place = place(of: dot)
+    return place < spans.count && spans[place].replica == dot.replica && spans[place].first <= dot.number
+  }
+
+  public mutating func insert(_ dot: Dot) {
+    insert(Span(replica: dot.replica, first: dot.number, last: dot.number))
+  }
+
+  /// Adds the next `count` dots of a replica, and returns the first of them.
+  public mutating func next(_ replica: ReplicaID, count: Int = 1) -> Dot {
+    precondition(count > 0, "a number of dots")
+    let place = spans.indices.partitioningIndex { spans[$0].replica > replica } - 1
+    guard place >= 0, spans[place].replica == replica else {
+      spans.insert(Span(replica: replica, first: 1, last: UInt64(count)), at: place + 1)
+      return Dot(replica, 1)
     }
-    cloud = rest
+    defer { spans[place].last += UInt64(count) }
+    return Dot(replica, spans[place].last + 1)
+  }
+
+  /// The index of the span that has the dot, or else of the next one.
+  private func place(of dot: Dot) -> Int { spans.indices.partitioningIndex { !spans[$0].ends(before: dot) } }
+
+  /// - Precondition: no span begins after this one.
+  private mutating func append(_ span: Span) {
+    guard let last = spans.last, last.replica == span.replica, last.last + 1 >= span.first else {
+      return spans.append(span)
+    }
+    spans[spans.count - 1].last = max(last.last, span.last)
+  }
+
+  /// - Returns: whether a dot was new.
+  @discardableResult
+  mutating func insert(_ span: Span) -> Bool {
+    let start = place(of: Dot(span.replica, span.first - 1))
+    var (end, joined) = (start, span)
+    while end < spans.count, spans[end].replica == span.replica, spans[end].first <= span.last + 1 {
+      (joined.first, joined.last) = (min(joined.first, spans[end].first), max(joined.last, spans[end].last))
+      end += 1
+    }
+    guard end != start + 1 || spans[start] != joined else { return false }
+    spans.replaceSubrange(start..<end, with: CollectionOfOne(joined))
+    return true
+  }
+
+  /// Calls `body` with each part of the span that this context lacks, in ascending order.
+  func gaps(in span: Span, _ body: (Span) -> Void) {
+    var rest = span
+    for own in spans[place(of: Dot(span.replica, span.first))...] {
+      guard own.replica == span.replica, own.first <= span.last else { break }
+      if own.first > rest.first { body(Span(replica: span.replica, first: rest.first, last: own.first - 1)) }
+      rest.first = own.last + 1
+    }
+    if rest.first <= rest.last { body(rest) }
+  }
+
+  @usableFromInline func subtracting(_ other: CausalContext) -> CausalContext {
+    var rest = CausalContext()
+    for span in spans { other.gaps(in: span) { rest.spans.append($0) } }
+    return rest
   }
 }
 
 extension CausalContext: CRDT {
   @discardableResult
-  @usableFromInline package mutating func merge(_ other: CausalContext) -> Bool {
+  public mutating func merge(_ other: CausalContext) -> Bool {
+    guard other.spans.count > 8 else { return other.spans.reduce(false) { insert($1) || $0 } }
     let before = self
-    vector.merge(other.vector)
-    _ = cloud.join(other.cloud) { _, _, _ in Nothing() }
-    compact()
+    self = CausalContext(spans + other.spans)
     return self != before
   }
 
-  @usableFromInline package var wireSize: Int { vector.wireSize + cloud.wireSize }
-  @usableFromInline package func encode(into writer: inout WireWriter) {
-    vector.encode(into: &writer)
-    cloud.encode(into: &writer)
-  }
-  @usableFromInline package static func decode(from reader: inout WireReader) throws(WireError) -> CausalContext {
-    var context = CausalContext()
-    context.vector = try VersionVector.decode(from: &reader)
-    let position = reader.position
-    let cloud = try AscendingMap<Dot, Nothing>.decode(from: &reader)
-    guard cloud.entries.allSatisfy({ $0.key.number - 1 > context.vector[$0.key.replica] }) else {
-      throw WireError(position: position, expected: "changes beyond a gap")
+  public func encode(into writer: inout WireWriter) {
+    writer.write(varint: spans.count)
+    for span in spans {
+      writer.write(varint: span.replica.node.rawValue)
+      writer.write(varint: span.replica.incarnation)
+      writer.write(varint: span.first)
+      writer.write(varint: span.last - span.first)
     }
-    context.cloud = cloud
+  }
+
+  public static func decode(from reader: inout WireReader) throws(WireError) -> CausalContext {
+    var context = CausalContext()
+    for _ in 0..<(try reader.count()) {
+      let position = reader.position
+      let node = try reader.varint(in: 0...0xFFFF_FFFF, "a node")
+      let replica = ReplicaID(rawValue: node << 32 | (try reader.varint(in: 0...0xFFFF_FFFF, "an incarnation")))
+      let first = try reader.varint(in: 1...Dot.highest, "a number from 1 to 2⁶⁰")
+      let last = first + (try reader.varint(in: 0...(Dot.highest - first), "a number from 1 to 2⁶⁰"))
+      guard context.spans.last?.ends(before: Dot(replica, first - 1)) ?? true else {
+        throw WireError(position: position, expected: "changes beyond a gap")
+      }
+      context.spans.append(Span(replica: replica, first: first, last: last))
+    }
     return context
   }
-  @usableFromInline package func fold(into digest: inout Digest) {
-    vector.fold(into: &digest)
-    cloud.fold(into: &digest)
-  }
-}
 
-/// The value type of a map that is used as a set.
-@usableFromInline package struct Nothing: WireValue, Hashable {
-  @inlinable
-  init() {}
-
-  @usableFromInline package var wireSize: Int { 0 }
-  @usableFromInline package func encode(into writer: inout WireWriter) {}
-  @usableFromInline package static func decode(from reader: inout WireReader) throws(WireError) -> Nothing {
-    Nothing()
+  public func fold(into digest: inout Digest) {
+    digest.fold(UInt64(spans.count))
+    for span in spans {
+      digest.fold(span.replica.rawValue)
+      digest.fold(span.first, span.last)
+    }
   }
-  @usableFromInline package func fold(into digest: inout Digest) {}
 }

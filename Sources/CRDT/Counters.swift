@@ -2,16 +2,17 @@ import Primitives
 
 /// A counter that only grows. Each replica increases its own count ("A comprehensive study of convergent and
 /// commutative replicated data types", Shapiro et al., 2011, specification 6).
-package struct GCounter: Sendable {
+public struct GCounter: Sendable {
   private var counts = AscendingMap<ReplicaID, UInt64>()
 
-  package init() {}
+  public init() {}
 
   /// The sum of all counts. Saturates at the highest `UInt64`.
-  package var value: UInt64 { counts.entries.reduce(0) { $0.addingSaturated($1.value) } }
+  public var value: UInt64 { counts.entries.reduce(0) { $0.addingSaturated($1.value) } }
 
   /// - Returns: the delta; the bottom value if `amount` is 0.
-  package mutating func add(_ amount: UInt64, by replica: ReplicaID) -> GCounter {
+  @discardableResult
+  public mutating func add(_ amount: UInt64, by replica: ReplicaID) -> GCounter {
     var delta = GCounter()
     guard amount > 0 else { return delta }
     let count = (counts[replica] ?? 0).addingSaturated(amount)
@@ -23,15 +24,15 @@ package struct GCounter: Sendable {
 
 extension GCounter: CRDT {
   @discardableResult
-  package mutating func merge(_ other: GCounter) -> Bool {
+  public mutating func merge(_ other: GCounter) -> Bool {
     // A delta of a larger state usually changes one object only, and is empty for all others.
     guard !other.counts.isEmpty else { return false }
     return counts.join(other.counts) { max($1 ?? 0, $2 ?? 0) }
   }
 
-  package var wireSize: Int { counts.wireSize }
-  package func encode(into writer: inout WireWriter) { counts.encode(into: &writer) }
-  package static func decode(from reader: inout WireReader) throws(WireError) -> GCounter {
+  public var wireSize: Int { counts.wireSize }
+  public func encode(into writer: inout WireWriter) { counts.encode(into: &writer) }
+  public static func decode(from reader: inout WireReader) throws(WireError) -> GCounter {
     let position = reader.position
     var counter = GCounter()
     counter.counts = try AscendingMap.decode(from: &reader)
@@ -40,25 +41,26 @@ extension GCounter: CRDT {
     }
     return counter
   }
-  package func fold(into digest: inout Digest) { counts.fold(into: &digest) }
+  public func fold(into digest: inout Digest) { counts.fold(into: &digest) }
 }
 
 /// A counter that can go up and down, made of two that only grow (Shapiro et al., specification 7).
-package struct PNCounter: Sendable {
+public struct PNCounter: Sendable {
   private var up = GCounter()
   private var down = GCounter()
 
-  package init() {}
+  public init() {}
 
   /// The ups minus the downs. Saturates at the lowest and at the highest `Int64`.
-  package var value: Int64 {
+  public var value: Int64 {
     let (rises, falls) = (up.value, down.value)
     return rises >= falls
       ? Int64(clamping: rises - falls) : falls - rises > UInt64(Int64.max) ? .min : -Int64(falls - rises)
   }
 
   /// - Returns: the delta.
-  package mutating func add(_ amount: Int64, by replica: ReplicaID) -> PNCounter {
+  @discardableResult
+  public mutating func add(_ amount: Int64, by replica: ReplicaID) -> PNCounter {
     var delta = PNCounter()
     if amount >= 0 {
       delta.up = up.add(amount.magnitude, by: replica)
@@ -71,23 +73,23 @@ package struct PNCounter: Sendable {
 
 extension PNCounter: CRDT {
   @discardableResult
-  package mutating func merge(_ other: PNCounter) -> Bool {
+  public mutating func merge(_ other: PNCounter) -> Bool {
     let rises = up.merge(other.up)
     return down.merge(other.down) || rises
   }
 
-  package var wireSize: Int { up.wireSize + down.wireSize }
-  package func encode(into writer: inout WireWriter) {
+  public var wireSize: Int { up.wireSize + down.wireSize }
+  public func encode(into writer: inout WireWriter) {
     up.encode(into: &writer)
     down.encode(into: &writer)
   }
-  package static func decode(from reader: inout WireReader) throws(WireError) -> PNCounter {
+  public static func decode(from reader: inout WireReader) throws(WireError) -> PNCounter {
     var counter = PNCounter()
     counter.up = try GCounter.decode(from: &reader)
     counter.down = try GCounter.decode(from: &reader)
     return counter
   }
-  package func fold(into digest: inout Digest) {
+  public func fold(into digest: inout Digest) {
     up.fold(into: &digest)
     down.fold(into: &digest)
   }

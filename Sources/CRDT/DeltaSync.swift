@@ -100,6 +100,12 @@ import Primitives
       incarnation: incarnation, number: count, receiver: known.incarnation, state: deltas.first ?? State())
   }
 
+  /// Returns a parcel with all that a peer has lacked at some time in its incarnation `receiver`.
+  @inlinable
+  package func parcel(completing receiver: UInt32, with difference: State) -> Parcel {
+    Parcel(incarnation: incarnation, number: count, receiver: receiver, state: difference)
+  }
+
   /// Whether the peer may lack a delta, or has not been heard from.
   @inlinable
   package func mayLackDeltas(_ peer: NodeID) -> Bool { peers[peer]?.acknowledged != count }

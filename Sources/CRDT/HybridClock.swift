@@ -2,35 +2,35 @@ import Primitives
 
 /// A timestamp of a hybrid logical clock: close to the wall clock, and later than the timestamps of all events that
 /// causally precede it ("Logical physical clocks", Kulkarni et al., 2014).
-@usableFromInline package struct HybridTimestamp: Hashable, Comparable, Sendable {
+public struct HybridTimestamp: Hashable, Comparable, Sendable {
   /// Nanoseconds since 1970: the latest wall-clock time that the replica has read or received.
-  @usableFromInline package let wall: Int64
+  public let wall: Int64
   /// Orders timestamps that have the same `wall`.
-  @usableFromInline package let logical: UInt32
+  public let logical: UInt32
   /// Orders timestamps of different replicas that are otherwise equal.
-  @usableFromInline package let replica: ReplicaID
+  public let replica: ReplicaID
 
-  @usableFromInline package init(wall: Int64, logical: UInt32, replica: ReplicaID) {
+  public init(wall: Int64, logical: UInt32, replica: ReplicaID) {
     self.wall = wall
     self.logical = logical
     self.replica = replica
   }
 
-  @usableFromInline package static func < (left: HybridTimestamp, right: HybridTimestamp) -> Bool {
+  public static func < (left: HybridTimestamp, right: HybridTimestamp) -> Bool {
     (left.wall, left.logical, left.replica) < (right.wall, right.logical, right.replica)
   }
 }
 
 extension HybridTimestamp: WireValue {
-  @usableFromInline package var wireSize: Int { 20 }
+  public var wireSize: Int { 20 }
 
-  @usableFromInline package func encode(into writer: inout WireWriter) {
+  public func encode(into writer: inout WireWriter) {
     writer.write(UInt64(bitPattern: wall))
     writer.write(logical)
     replica.encode(into: &writer)
   }
 
-  @usableFromInline package static func decode(from reader: inout WireReader) throws(WireError) -> HybridTimestamp {
+  public static func decode(from reader: inout WireReader) throws(WireError) -> HybridTimestamp {
     let position = reader.position
     let wall = Int64(bitPattern: try reader.word64())
     // No real clock is that late, and a replica that receives a time just below the bound can still advance its own
@@ -39,22 +39,22 @@ extension HybridTimestamp: WireValue {
     return HybridTimestamp(wall: wall, logical: try reader.word32(), replica: try ReplicaID.decode(from: &reader))
   }
 
-  @usableFromInline package func fold(into digest: inout Digest) {
+  public func fold(into digest: inout Digest) {
     digest.fold(UInt64(bitPattern: wall), UInt64(logical))
     digest.fold(replica.rawValue)
   }
 }
 
 /// One replica's hybrid logical clock.
-@usableFromInline package struct HybridClock: Hashable, Sendable {
+public struct HybridClock: Hashable, Sendable {
   @usableFromInline var wall = Int64.min
   @usableFromInline var logical: UInt32 = 0
 
-  @usableFromInline package init() {}
+  public init() {}
 
   /// Returns the timestamp of a local event. It is later than all timestamps that this clock has issued or received,
   /// even if the wall clock runs backwards.
-  @usableFromInline package mutating func tick(_ now: Instant, _ replica: ReplicaID) -> HybridTimestamp {
+  public mutating func tick(_ now: Instant, _ replica: ReplicaID) -> HybridTimestamp {
     if now.nanoseconds > wall {
       wall = now.nanoseconds
       logical = 0
@@ -66,7 +66,7 @@ extension HybridTimestamp: WireValue {
   }
 
   /// Advances the clock to a received timestamp, so that the timestamps of later local events are higher.
-  @usableFromInline package mutating func receive(_ timestamp: HybridTimestamp) {
+  public mutating func receive(_ timestamp: HybridTimestamp) {
     guard (timestamp.wall, timestamp.logical) > (wall, logical) else { return }
     wall = timestamp.wall
     logical = timestamp.logical

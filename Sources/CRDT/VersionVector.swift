@@ -2,55 +2,55 @@ import Primitives
 
 /// The number of known changes of each replica, counted from its first one without a gap ("Detection of mutual
 /// inconsistency in distributed systems", Parker et al., 1983).
-@usableFromInline package struct VersionVector: Sendable {
+public struct VersionVector: Sendable {
   @usableFromInline var counts = AscendingMap<ReplicaID, UInt64>()
 
-  @usableFromInline package init() {}
+  public init() {}
 
   /// The number of known changes of a replica; 0 if there are none.
-  @usableFromInline package subscript(replica: ReplicaID) -> UInt64 {
+  public subscript(replica: ReplicaID) -> UInt64 {
     get { counts[replica] ?? 0 }
     set { counts[replica] = newValue == 0 ? nil : newValue }
   }
 
-  @usableFromInline package func contains(_ dot: Dot) -> Bool { dot.number <= self[dot.replica] }
+  public func contains(_ dot: Dot) -> Bool { dot.number <= self[dot.replica] }
 
   /// The replicas with at least one known change, in ascending order.
-  @usableFromInline package var entries: some RandomAccessCollection<(replica: ReplicaID, count: UInt64)> {
+  public var entries: some RandomAccessCollection<(replica: ReplicaID, count: UInt64)> {
     counts.entries.lazy.map { (replica: $0.key, count: $0.value) }
   }
 
   /// Counts the next change of a replica, and returns its name.
-  @usableFromInline package mutating func next(_ replica: ReplicaID) -> Dot {
+  public mutating func next(_ replica: ReplicaID) -> Dot {
     let dot = Dot(replica, self[replica] + 1)
     self[replica] = dot.number
     return dot
   }
 
   /// Whether this vector contains all changes that the other one contains.
-  @usableFromInline package func covers(_ other: VersionVector) -> Bool {
+  public func covers(_ other: VersionVector) -> Bool {
     other.counts.entries.allSatisfy { $0.value <= self[$0.key] }
   }
 }
 
 extension VersionVector: CRDT {
   @discardableResult
-  @usableFromInline package mutating func merge(_ other: VersionVector) -> Bool {
+  public mutating func merge(_ other: VersionVector) -> Bool {
     counts.join(other.counts) { max($1 ?? 0, $2 ?? 0) }
   }
 
-  @usableFromInline package var wireSize: Int { counts.wireSize }
-  @usableFromInline package func encode(into writer: inout WireWriter) { counts.encode(into: &writer) }
+  public var wireSize: Int { counts.wireSize }
+  public func encode(into writer: inout WireWriter) { counts.encode(into: &writer) }
 
-  @usableFromInline package static func decode(from reader: inout WireReader) throws(WireError) -> VersionVector {
+  public static func decode(from reader: inout WireReader) throws(WireError) -> VersionVector {
     let position = reader.position
     var vector = VersionVector()
     vector.counts = try AscendingMap.decode(from: &reader)
     guard vector.counts.entries.allSatisfy({ (1...Dot.highest).contains($0.value) }) else {
-      throw WireError(position: position, expected: "counts from 1 to 2⁶²")
+      throw WireError(position: position, expected: "counts from 1 to 2⁶⁰")
     }
     return vector
   }
 
-  @usableFromInline package func fold(into digest: inout Digest) { counts.fold(into: &digest) }
+  public func fold(into digest: inout Digest) { counts.fold(into: &digest) }
 }

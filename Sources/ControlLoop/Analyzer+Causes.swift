@@ -90,10 +90,10 @@ extension Analyzer {
     let id = findings.outlook.id
     var isHealthy = false
     if context.isOutOfService {
-      // Dead peers do not make this node unhealthy. Without any fresh reading of its own, the node cannot be considered
+      // Faults of peers do not make this node unhealthy. Without any fresh reading of its own, the node cannot be considered
       // healthy.
       isHealthy =
-        !symptoms.contains { $0.series.metric != .liveness }
+        symptoms.allSatisfy { [.liveness, .upstream, .nameService].contains($0.series.metric) }
         && findings.readings.contains { $0.series.subject == id && findings.outlook.isFresh($0) }
         && findings.hasSpareCPU
     }
@@ -119,8 +119,10 @@ private struct Findings {
   mutating func take(_ symptoms: ContiguousArray<Analyzer.Symptom>) {
     for symptom in symptoms where symptom.isConfirmed {
       let series = symptom.series
-      if let cause = series.metric.identityCause {
-        add(cause, series.subject, 1_000_000, [series])
+      if let cause = series.metric.cause {
+        add(
+          cause, series.subject, cause == .idle ? 1 : series.metric.isCondition ? 1_000_000 : severity([series]),
+          [series])
       } else if series.metric == .liveness {
         dead.append(series.subject)
       } else if series.subject == outlook.id {

@@ -47,7 +47,7 @@ public struct Analyzer: Hashable, Sendable {
     let series = reading.series
     switch series.metric {
     case .liveness where series.subject == outlook.id: return true
-    case .liveness, .validity, .attestation, .trust:
+    case .liveness, .validity, .attestation, .trust, .demand:
       if reading.value > 0 {
         forget(series)
         return true
@@ -56,7 +56,7 @@ public struct Analyzer: Hashable, Sendable {
       return false
     case .cpu, .memory, .queue: guard series.subject == outlook.id else { return true }
     case .loss: guard series.subject != outlook.id else { return true }
-    case .latency: break
+    case .latency, .upstream, .nameService, .disk: break
     case .ownCPU, .service: return true
     }
     guard let limit = settings.limit(of: reading, outlook.thresholds) else { return true }

@@ -201,7 +201,7 @@ extension ControlLoop {
     }
     evidence.hasOtherCause = incidents.contains {
       $0.id != incident.id && $0.isDiagnosed && $0.isBeingHandled(at: now) && $0.cause != .recovered
-        && $0.cause != .nodeDown
+        && $0.cause != .nodeDown && $0.cause != .idle
     }
     return evidence
   }
@@ -220,7 +220,8 @@ extension ControlLoop {
     for decision in plan.decisions {
       switch decision {
       case .act(let id, let remedy): act(id, remedy, at: now)
-      case .giveUp(let id): giveUp(id, at: now, &orders)
+      case .ask(let id, let remedies): ask(about: id, remedies, at: now, &orders)
+      case .giveUp(let id, let reason): giveUp(id, reason, at: now, &orders)
       }
     }
   }
@@ -234,6 +235,7 @@ extension ControlLoop {
     }
     incidents[place].tried.insert(RemedySet(remedy))
     incidents[place].remedy = remedy
+    (incidents[place].advice, incidents[place].questions, incidents[place].nextQuestion) = (nil, 0, nil)
     if let running = executor.ticket(remedy, subject) {
       incidents[place].state = .acting(running)
     } else if incidents.contains(where: { $0.id != id && $0.subject == subject && $0.inForce.contains(remedy) }) {
@@ -246,17 +248,37 @@ extension ControlLoop {
     }
   }
 
-  private mutating func giveUp(_ id: Incident.ID, at now: Instant, _ orders: inout Outbox<Order>) {
+  private mutating func ask(
+    about id: Incident.ID, _ remedies: [Remedy], at now: Instant, _ orders: inout Outbox<Order>
+  ) {
+    guard let place = openIncident(id) else { return }
+    let question = Question(
+      asker: self.id, incident: id, number: incidents[place].questions, cause: incidents[place].cause,
+      subject: incidents[place].subject, remedies: remedies)
+    let retry = now + shared.value.time(toAnswer: question) + shared.value.adviceTimeout
+    (incidents[place].questions, incidents[place].nextQuestion) = (question.number &+ 1, retry)
+    planAt = min(planAt ?? retry, retry)
+    orders.append(.ask(question))
+    if question.number >= 3 * Question.attempts { handOver(place, .unanswered, &orders) }
+  }
+
+  private mutating func giveUp(
+    _ id: Incident.ID, _ reason: HandOver, at now: Instant, _ orders: inout Outbox<Order>
+  ) {
     guard let place = openIncident(id) else { return }
     incidents[place].state = .exhausted(since: now)
     incidents[place].due = now + shared.value.retryExhausted
+    handOver(place, reason, &orders)
+  }
+
+  mutating func handOver(_ place: Int, _ reason: HandOver, _ orders: inout Outbox<Order>) {
     guard !incidents[place].isReported else { return }
     incidents[place].isReported = true
-    orders.append(.report(.exhausted(id)))
+    orders.append(.report(.handedOver(incidents[place].id, reason)))
   }
 
   /// The index of the incident; nil if it is not in the state `open`. The planner's decision is ignored in that case.
-  private func openIncident(_ id: Incident.ID) -> Int? { incidents.firstIndex { $0.id == id && $0.state == .open } }
+  func openIncident(_ id: Incident.ID) -> Int? { incidents.firstIndex { $0.id == id && $0.state == .open } }
 
   // MARK: Mode and timer
 
@@ -300,7 +322,8 @@ extension Incident {
   /// incidents cannot wait for each other forever.
   func isBeingHandled(at now: Instant) -> Bool {
     switch state {
-    case .open, .acting: true
+    case .open: nextQuestion == nil || !isReported
+    case .acting: true
     case .verifying: due.map { $0 > now } ?? false
     case .contained, .exhausted: false
     }

@@ -51,7 +51,7 @@ public struct ControlLoop<Planner: Planning>: Sendable {
 
   /// Records a sample. Samples can be recorded at any time, but those of one series must be in chronological order.
   public mutating func observe(_ sample: Sample) {
-    guard let reading = monitor.observe(sample) else { return }
+    guard let reading = monitor.observe(sample, shared.value.detector) else { return }
     let outlook = outlook(at: sample.at)
     if analyzer.check(reading, shared.value, outlook) { monitor.learn(sample.series) }
   }
@@ -85,6 +85,32 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     advance(at: now, &orders)
     updateMode(&orders)
     setTimer(at: now, &orders)
+  }
+
+  /// Handles the answer to `ask`. It is ignored unless the incident waits for one.
+  public mutating func advised(
+    _ advice: Advice, on incident: Incident.ID, question: UInt8, at now: Instant, _ context: LoopContext,
+    _ orders: inout Outbox<Order>
+  ) {
+    guard let place = openIncident(incident), incidents[place].questions > 0 else { return }
+    switch advice {
+    case .act(let remedy): incidents[place].advice = remedy
+    case .escalate:
+      guard incidents[place].questions <= Question.attempts else { return }
+      (incidents[place].questions, incidents[place].nextQuestion) = (Question.attempts, nil)
+    case .wait(let time):
+      (incidents[place].questions, incidents[place].nextQuestion) = (question, now + time)
+      handOver(place, .harmful, &orders)
+    case .pause(let time, let nodes):
+      (incidents[place].questions, incidents[place].nextQuestion) = (question, now + time)
+      handOver(place, .storm(nodes: nodes), &orders)
+    }
+    runPhases(at: now, context, &orders)
+  }
+
+  /// Tells the planner of a remedy that an earlier incarnation of this node has applied to itself.
+  public mutating func remember(_ remedy: Remedy, at moment: Instant) {
+    planner.ended(remedy, id, .done, shared.value, at: moment)
   }
 
   /// A fault that this metric should have shown was noticed only by the damage that it did. Lowers the metric's

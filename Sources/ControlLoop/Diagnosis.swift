@@ -1,6 +1,6 @@
 import Primitives
 
-/// What is wrong with a node or a link. The exception is `recovered`.
+/// What is wrong with a node or a link. The exceptions are `recovered` and `idle`.
 public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
   /// This node's processor or queue is full of its own work: there is more demand than it can serve.
   case cpuSaturation
@@ -24,6 +24,16 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
   case revocation
   /// A peer, which is the subject, has shown an identity that is forged or not its own.
   case trustViolation
+  /// Calls to an upstream node, which is the subject, fail or are late.
+  case upstreamFailure
+  /// The same for lookups at the name service.
+  case nameServiceFailure
+  /// This node's disk is too slow.
+  case diskPressure
+  /// This node was added to share a load that is gone.
+  case idle
+
+  public var isFault: Bool { self != .recovered && self != .idle }
 
   /// The cause as readable text.
   public var summary: String {
@@ -39,6 +49,10 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
     case .expiryNear: "expiry near"
     case .revocation: "revocation"
     case .trustViolation: "trust violation"
+    case .upstreamFailure: "upstream failure"
+    case .nameServiceFailure: "name service failure"
+    case .diskPressure: "disk pressure"
+    case .idle: "idle"
     }
   }
 }
@@ -52,9 +66,32 @@ public enum Remedy: UInt8, Hashable, Sendable, CaseIterable {
   case release
   /// The remedies for identities: this node renews its SVID or attests again, or has the SVID revoked that a peer showed.
   case renew, reattest, revoke
+  /// A spare node is taken into service, or this node becomes a spare again.
+  case scaleUp, scaleDown
+  case clearCache
+  /// This node no longer waits for the subject, on which it depends.
+  case degrade
+  /// This node's calls go to the other upstream nodes.
+  case reweight
+
+  /// The name in scenarios and reports.
+  public var word: String {
+    switch self {
+    case .scaleUp: "scale_up"
+    case .scaleDown: "scale_down"
+    case .clearCache: "clear_cache"
+    default: "\(self)"
+    }
+  }
 
   /// Whether the remedy stays in force until it is revoked, which happens when its incident closes.
-  public var isRevocable: Bool { self == .reroute || self == .throttle }
+  public var isRevocable: Bool { isWorkaround || self == .throttle }
+
+  /// Whether the remedy leaves the fault as it is, and keeps requests away from it.
+  public var isWorkaround: Bool { self == .reroute || self == .degrade || self == .reweight }
+
+  /// Whether the remedy takes a node away from the mesh.
+  public var isDisruptive: Bool { self == .restart || self == .failover || self == .quarantine }
 }
 
 public struct RemedySet: OptionSet, Hashable, Sendable {
@@ -73,7 +110,10 @@ public struct RemedySet: OptionSet, Hashable, Sendable {
     RemedySet(.renew), RemedySet(.reattest), RemedySet(.revoke), .quarantine,
   ]
   /// All remedies of a mesh.
-  public static let all: RemedySet = [.restart, .reroute, .throttle, .failover, .quarantine, .release]
+  public static let all = RemedySet(Remedy.allCases.filter { !identity.contains($0) }.map(RemedySet.init)).union(
+    .quarantine)
+  /// The remedies that need something which a mesh may not have: a spare node, or a cache.
+  static let optional: RemedySet = [RemedySet(.scaleUp), RemedySet(.clearCache)]
 
   public func contains(_ remedy: Remedy) -> Bool { contains(RemedySet(remedy)) }
 }

@@ -22,7 +22,7 @@ public struct Thresholds: Hashable, Sendable {
       case .queue: Int64(queue)
       case .latency: Int64(latency)
       case .loss: Int64(loss)
-      case .ownCPU, .liveness, .service, .validity, .attestation, .trust: Self.range.upperBound
+      default: Self.range.upperBound
       }
     }
     set {
@@ -33,7 +33,7 @@ public struct Thresholds: Hashable, Sendable {
       case .queue: queue = share
       case .latency: latency = share
       case .loss: loss = share
-      case .ownCPU, .liveness, .service, .validity, .attestation, .trust: break
+      default: break
       }
     }
   }
@@ -55,19 +55,19 @@ public struct Experience: Hashable, Sendable {
       self.milliseconds = milliseconds
     }
 
-    /// Whether this record has the higher score, which is the success rate ÷ max(mean time, 0.1 s). Multiplies
-    /// crosswise instead of dividing, in ppm and ms.
-    public func isBetter(than other: Record) -> Bool { rate * other.meanTime > other.rate * meanTime }
-
-    private var rate: Int64 {
-      guard tries > 0, successes > 0 else { return 0 }
-      let (successes, tries) = (Swift.min(successes, 1 << 40), Swift.min(self.tries, 1 << 40))
-      return Swift.min(successes * 1_000_000 / tries, 1_000_000)
+    /// The chance that the next try helps, by Laplace's rule of succession. It is at least `floor`, so that a series of failures
+    /// does not make the group unlearn a remedy for good.
+    ///
+    /// - Parameter floor: in ppm.
+    public func chance(floor: Int64) -> Double {
+      max((Double(min(successes, tries)) + 1) / (Double(tries) + 2), Double(floor) / 1e6)
     }
 
-    private var meanTime: Int64 {
-      guard successes > 0 else { return 100 }
-      return Swift.min(Swift.max(milliseconds / successes, 100), 1 << 40)
+    /// The chance of success divided by the mean time of a success, which counts as at least 0.1 s.
+    ///
+    /// - Parameter expected: counts as the time of one more success, so that a remedy without any has a score too.
+    public func score(floor: Int64, expected: Nanoseconds) -> Double {
+      chance(floor: floor) / max((Double(milliseconds) / 1e3 + expected.seconds) / (Double(successes) + 1), 0.1)
     }
   }
 
@@ -96,6 +96,8 @@ public struct LoopContext: Hashable, Sendable {
   public var isOutOfService: Bool
   /// The peers that are out of service, in any order. Only used by the decider.
   public var outOfService: [NodeID]
+  /// Which of `scaleUp` and `clearCache` are possible now.
+  public var possible: RemedySet = []
 
   public init(
     experience: Experience = Experience(), isDecider: Bool = false, isOutOfService: Bool = false,

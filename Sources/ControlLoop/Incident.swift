@@ -49,11 +49,16 @@ public struct Incident: Hashable, Sendable {
   /// Whether an action was completed for this incident.
   public internal(set) var hasActed = false
 
+  /// The remedy that an advisor has chosen, until it is applied.
+  var advice: Remedy?
+  /// The unanswered questions since the last action, and when the next one may be asked.
+  var questions: UInt8 = 0
+  var nextQuestion: Instant?
   /// When the action that is still to be evaluated began; nil if there is none.
   var began: Instant?
   /// When the incident must be checked again even without new samples.
   var due: Instant?
-  /// Whether it was reported that no remedy is left to try.
+  /// Whether it was handed over to an operator.
   var isReported = false
 
   init(_ id: ID, _ diagnosis: Diagnosis, at now: Instant) {

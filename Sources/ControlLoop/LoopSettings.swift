@@ -7,6 +7,8 @@ public struct LoopLimits: Hashable, Sendable {
   public var memory: Int64? = 850_000
   public var queue: Int64? = 800_000
   public var loss: Int64? = 50_000
+  /// Of the calls to an upstream node, the name service or the disk.
+  public var dependency: Int64? = 200_000
   /// In ns. Without it, the limit of latency follows from its earlier values.
   public var latency: Int64?
 
@@ -17,7 +19,8 @@ public struct LoopLimits: Hashable, Sendable {
     case .queue: queue
     case .loss: loss
     case .latency: latency
-    case .ownCPU, .liveness, .service, .validity, .attestation, .trust: nil
+    case .upstream, .nameService, .disk: dependency
+    case .ownCPU, .liveness, .service, .validity, .attestation, .trust, .demand: nil
     }
   }
 }
@@ -37,6 +40,7 @@ public struct LoopSettings: Hashable, Sendable {
 
   /// The limits of metrics. They are scaled by the learned thresholds.
   public package(set) var limits = LoopLimits()
+  public package(set) var detector = ChangeDetector.threshold
   /// A symptom ends when the value is below this share of its limit.
   public let endShare: Int64 = 900_000
   /// The number of consecutive samples that begin or end a symptom.
@@ -64,8 +68,19 @@ public struct LoopSettings: Hashable, Sendable {
   public package(set) var cooldown = Nanoseconds.seconds(30)
   /// The maximum number of passes through the remedies.
   public let rounds = 2
-  /// Experience decides on the order of remedies once each of them has been tried this many times.
-  public let experienceTries = 5
+  public package(set) var policy = Policy.rules
+  public package(set) var arrangement = Arrangement.node
+  /// The share of its decisions that the policy `experience` makes at random.
+  public package(set) var exploration: Int64 = 100_000
+  /// The lowest chance of success that a policy assumes for any remedy.
+  public let chanceFloor: Int64 = 100_000
+  /// How long the policy `whatIf` takes to simulate one remedy.
+  public package(set) var simulationTime = Nanoseconds.milliseconds(20)
+  /// How long a node waits for an advisor's answer, besides the time that the advisor needs, before it asks again.
+  public let adviceTimeout = Nanoseconds.seconds(2)
+  /// nil for no restraint.
+  public package(set) var limit: RemedyLimit?
+  public package(set) var storm: StormRule?
   /// How long a completed action has to show that it has helped.
   public package(set) var remedyTimeout = Nanoseconds.seconds(15)
   /// The time after which an exhausted incident is tried once more.
@@ -109,7 +124,9 @@ public struct LoopSettings: Hashable, Sendable {
   public func limit(of reading: Reading, _ thresholds: Thresholds) -> Int64? {
     let metric = reading.series.metric
     guard let usual = limits[metric] ?? (metric == .latency ? limitByItsPast(reading) : nil) else { return nil }
-    return usual * thresholds[metric] / 1_000_000
+    let limit = usual * thresholds[metric] / 1_000_000
+    guard detector != .threshold, metric.hasThreshold, Int(reading.learned) >= baselineSamples else { return limit }
+    return min(limit, detector.limit(of: reading))
   }
 
   private func limitByItsPast(_ latency: Reading) -> Int64? {

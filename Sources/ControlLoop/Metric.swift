@@ -25,15 +25,29 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
   case attestation
   /// 0 if a peer has shown an identity that is forged or not its own, otherwise 1.
   case trust
+  /// The share of calls to the subject that failed or were late; in ppm. For `disk` these are syncs, and the subject is this node.
+  case upstream, nameService, disk
+  /// 0 if this node is a spare that is in service and not needed, otherwise 1.
+  case demand
 
   /// Whether the value is 1 or 0 and is reported when it changes. One sample of 0 is a symptom, and it never becomes stale.
-  var isCondition: Bool { self == .liveness || identityCause != nil }
+  var isCondition: Bool {
+    switch self {
+    case .liveness, .validity, .attestation, .trust, .demand: true
+    default: false
+    }
+  }
 
-  var identityCause: Cause? {
+  /// The cause that a symptom of this metric shows without further analysis; nil if there is none.
+  public var cause: Cause? {
     switch self {
     case .validity: .expiryNear
     case .attestation: .revocation
     case .trust: .trustViolation
+    case .upstream: .upstreamFailure
+    case .nameService: .nameServiceFailure
+    case .disk: .diskPressure
+    case .demand: .idle
     default: nil
     }
   }
@@ -47,11 +61,11 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// Whether the metric has a threshold, either a fixed one or one derived from its earlier values.
+  /// Whether the metric has a threshold that is learned, and that a `ChangeDetector` can lower.
   public var hasThreshold: Bool {
     switch self {
     case .cpu, .memory, .queue, .latency, .loss: true
-    case .ownCPU, .liveness, .service, .validity, .attestation, .trust: false
+    default: false
     }
   }
 }
@@ -113,13 +127,14 @@ public struct Reading: Hashable, Sendable {
   public internal(set) var at: Instant
   /// The time between the previous sample and this one; zero for the first.
   public internal(set) var gap: Nanoseconds = .zero
-  /// The moving average of normal samples, with a weight of 1/8. Only for latency and loss.
+  /// The moving average of normal samples, with a weight of 1/8. Only for metrics with a threshold.
   public internal(set) var mean: Int64 = 0
-  /// The moving average of the distance of normal samples from the mean, with a weight of 1/8. Only for latency and
-  /// loss.
+  /// The moving average of the distance of normal samples from the mean, with a weight of 1/8.
   public internal(set) var deviation: Int64 = 0
   /// The number of samples in the mean, up to 255.
   public internal(set) var learned: UInt8 = 0
+  /// What the `ChangeDetector` remembers of the samples before the latest one, relative to the mean.
+  var drift: Int64 = 0
 
   public init(_ sample: Sample) {
     series = sample.series
@@ -127,7 +142,8 @@ public struct Reading: Hashable, Sendable {
     at = sample.at
   }
 
-  mutating func take(_ sample: Sample) {
+  mutating func take(_ sample: Sample, _ detector: ChangeDetector) {
+    drift = detector.drift(after: self)
     gap = sample.at - at
     value = Self.bounded(sample)
     at = sample.at

@@ -11,11 +11,11 @@ public struct Monitor: Hashable, Sendable {
   }
 
   /// Records a sample. Returns the new reading of the series, or nil if the sample is not newer than the last one.
-  mutating func observe(_ sample: Sample) -> Reading? {
+  mutating func observe(_ sample: Sample, _ detector: ChangeDetector) -> Reading? {
     let place = place(of: sample.series)
     if isKnown(sample.series, at: place) {
       guard sample.at > readings[place].at else { return nil }
-      readings[place].take(sample)
+      readings[place].take(sample, detector)
       return readings[place]
     }
     let reading = Reading(sample)
@@ -28,11 +28,8 @@ public struct Monitor: Hashable, Sendable {
   mutating func learn(_ series: Series) {
     let place = place(of: series)
     guard isKnown(series, at: place) else { return }
-    switch series.metric {
-    case .latency, .loss: readings[place].learn()
-    case .liveness, .validity, .attestation, .trust: readings.remove(at: place)
-    case .cpu, .ownCPU, .memory, .queue, .service: break
-    }
+    if series.metric.hasThreshold { readings[place].learn() }
+    if series.metric.isCondition { readings.remove(at: place) }
   }
 
   mutating func forget(_ series: Series) {

@@ -28,6 +28,8 @@ public enum Order: Hashable, Sendable {
   case abandon(Ticket)
   /// The host must call `wake` once this time has passed. There is only one timer, and setting it again replaces it.
   case setTimer(after: Nanoseconds)
+  /// The host passes the question to an `Advisor`, and its answer to `advised`. Either may be lost.
+  case ask(Question)
   case report(Report)
 }
 
@@ -50,9 +52,23 @@ public enum Report: Hashable, Sendable {
   case checked(Cause, Remedy, success: Bool, took: Nanoseconds)
   /// A remedy has failed or has not helped.
   case escalated(Incident.ID, level: Int)
-  /// No remedy is left to try, and an operator has to act. The incident stays open. Reported once for each incident.
-  case exhausted(Incident.ID)
+  /// An operator has to look at the incident, which stays open. Reported once for each incident.
+  case handedOver(Incident.ID, HandOver)
   case changedMode(Mode)
   /// A learned threshold has changed; in ppm of its default, from 900,000 to 1,000,000.
   case threshold(Metric, ppmOfDefault: Int64)
+}
+
+/// Why a loop does not act on an incident.
+public enum HandOver: Hashable, Sendable {
+  /// No remedy is left to try.
+  case exhausted
+  /// Each remedy that is left would do harm.
+  case harmful
+  /// Three advisors in a row have not answered.
+  case unanswered
+  /// The subject has had as many disruptive remedies as `RemedyLimit` allows.
+  case limit
+  /// This many nodes need a disruptive remedy at once.
+  case storm(nodes: Int)
 }

@@ -51,7 +51,7 @@ extension Incident {
     case .open: return needsRemedy ? .act : .wait
     case .exhausted(let since): return now - since >= settings.retryExhausted && needsRemedy ? .act : .wait
     case .contained:
-      let staysContained = remedy == .reroute ? !evidence.isServiceBad : context.isOutOfService
+      let staysContained = remedy?.isWorkaround == true ? !evidence.isServiceBad : context.isOutOfService
       return staysContained ? .wait : .escalate
     case .verifying(let since):
       let isOver = now - since >= settings.remedyTimeout
@@ -68,8 +68,9 @@ extension Incident {
     case .recovered:
       if !context.isOutOfService { return .close }
       return isDiagnosed ? nil : .withdraw
-    case .expiryNear, .revocation, .trustViolation: return evidence.hasSymptom ? nil : .close
-    case .cpuSaturation, .runaway, .memoryPressure, .linkLoss, .linkLatency, .nodeDegraded:
+    case .expiryNear, .revocation, .trustViolation, .idle: return evidence.hasSymptom ? nil : .close
+    case .cpuSaturation, .runaway, .memoryPressure, .linkLoss, .linkLatency, .nodeDegraded, .upstreamFailure,
+      .nameServiceFailure, .diskPressure:
       if evidence.isClear { return isServiceBack(evidence, context) ? .close : nil }
       return evidence.hasSymptom && !isDiagnosed ? .withdraw : nil
     }
@@ -88,17 +89,18 @@ extension Incident {
     switch cause {
     case .nodeDown, .recovered: true
     // If the symptoms are gone, or the remedy routes around the fault, only the service counts.
-    default: evidence.isClear || remedy == .reroute ? evidence.isServiceBad : evidence.isBreaching
+    default: evidence.isClear || remedy?.isWorkaround == true ? evidence.isServiceBad : evidence.isBreaching
     }
   }
 
   private func doesNoHarm(_ evidence: Evidence, _ context: LoopContext, isOver: Bool) -> Bool {
     guard evidence.hasSymptom else { return false }
     switch remedy {
-    // The link itself stays lossy. What counts is that requests no longer suffer from it.
-    case .reroute: return evidence.service == .good || (isOver && evidence.service == .unmeasured)
+    // The fault itself stays. What counts is that requests no longer suffer from it.
+    case .reroute, .reweight, .degrade:
+      return evidence.service == .good || (isOver && evidence.service == .unmeasured)
     case .failover, .quarantine: return cause != .nodeDown && context.isOutOfService
-    case .restart, .throttle, .release, .renew, .reattest, .revoke, nil: return false
+    default: return false
     }
   }
 }

@@ -127,6 +127,23 @@ extension Format where Value: CaseIterable & RawRepresentable<String> & Sendable
   }
 }
 
+extension Format {
+  /// A list of at least one word.
+  ///
+  /// - Parameter what: completes "expected a list of".
+  package static func words<Word: CaseIterable & RawRepresentable<String> & Sendable>(_ what: String) -> Format
+  where Value == [Word] {
+    Format(
+      read: { field throws(ScenarioError) in
+        let words = try field.list("a list of \(what)").map { each throws(ScenarioError) in try each.word(Word.self)
+        }
+        guard !words.isEmpty else { throw field.mismatch(expected: "a list of \(what)") }
+        return words
+      },
+      write: { Spelling.list($0.map(\.rawValue)) }, schema: ["type": "array", "items": Format<Word>.word.schema])
+  }
+}
+
 extension Format where Value: Equatable & Sendable {
   /// One of several values, each of which has a word.
   package static func word(_ words: KeyValuePairs<String, Value>) -> Format {

@@ -205,7 +205,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     case .exit(let reason):
       hasExited = true
       outputs.append(.exit(diskFailure ?? "\(reason)"))
-    case .work, .readResources, .restart:
+    case .work, .retain, .readResources, .restart:
       preconditionFailure("only simulated hosts have resources and restart each other")
     }
   }

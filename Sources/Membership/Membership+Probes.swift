@@ -9,12 +9,7 @@ extension Membership {
     if let probe {
       // Neither the target nor a proxy has answered for the whole period.
       health = min(health + 1, settings.localHealthLimit)
-      let claim = roster.claim(about: probe.target)
-      let status: Status = settings.suspicionMultiplier == 0 ? .dead : .suspect
-      // A failed probe does not override a running suspicion or a death.
-      if claim.status == .alive {
-        learn(Update(probe.target, status, incarnation: claim.incarnation), .own, at: now, &actions)
-      }
+      if settings.probesSuspect { accuse(probe.target, at: now, &actions) }
       self.probe = nil
     }
     sequence &+= 1

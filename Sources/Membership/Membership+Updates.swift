@@ -9,7 +9,8 @@ extension Membership {
       handleClaimAboutSelf(update, &actions)
       return
     }
-    guard isMember(update.node), let former = roster.take(update) else { return }
+    guard isMember(update.node) else { return }
+    guard let former = roster.take(update.accused(by: nil)) else { return confirm(update) }
     pendingUpdates.add(update, first: false)
     if former == .suspect {
       suspicions.removeAll { $0.node == update.node }
@@ -24,8 +25,7 @@ extension Membership {
       if former != .alive { actions.append(.alive(update.node, after: former)) }
     case .suspect:
       // A dead member that becomes suspect in a higher incarnation has been alive in between.
-      let end = now + settings.suspicionTimeout(members: members)
-      suspicions.append(Suspicion(node: update.node, end: end))
+      schedule(Suspicion(node: update.node, since: now, accusers: update.accuser.map { [$0] } ?? [], end: now))
       if former != .suspect { actions.append(.suspected(update.node, evidence)) }
     case .dead: if former != .dead { actions.append(.confirmed(update.node, evidence)) }
     }
@@ -53,7 +53,37 @@ extension Membership {
 
   // MARK: Suspicions
 
-  /// Keeps the suspicion timer set to the end of the oldest suspicion.
+  /// This member's own detector has failed to reach another one. That does not override a running suspicion or a death.
+  mutating func accuse(_ member: NodeID, at now: Instant, _ actions: inout Outbox<Action>) {
+    let claim = roster.claim(about: member)
+    let isFinal = settings.suspicionMultiplier == 0 && claim.status == .alive
+    let isNamed = !isFinal && settings.suspicionFormula == .memberlist
+    let update = Update(member, isFinal ? .dead : .suspect, incarnation: claim.incarnation)
+    learn(update.accused(by: isNamed ? id : nil), .own, at: now, &actions)
+  }
+
+  /// A new accuser shortens a running suspicion, and is passed on.
+  private mutating func confirm(_ update: Update) {
+    guard let accuser = update.accuser, roster.claim(about: update.node) == update.accused(by: nil),
+      let place = suspicions.firstIndex(where: { $0.node == update.node }),
+      !suspicions[place].accusers.contains(accuser),
+      suspicions[place].accusers.count <= settings.expectedConfirmations(members: members)
+    else { return }
+    var suspicion = suspicions.remove(at: place)
+    suspicion.accusers.append(accuser)
+    schedule(suspicion)
+    pendingUpdates.add(update, first: false)
+  }
+
+  private mutating func schedule(_ suspicion: Suspicion) {
+    var suspicion = suspicion
+    suspicion.end =
+      suspicion.since
+      + settings.suspicionTimeout(members: members, confirmations: max(0, suspicion.accusers.count - 1))
+    suspicions.insert(suspicion, at: suspicions.indices.partitioningIndex { suspicions[$0].end > suspicion.end })
+  }
+
+  /// Keeps the suspicion timer set to the end of the first suspicion.
   mutating func updateSuspicionTimer(at now: Instant, _ actions: inout Outbox<Action>) {
     let due = suspicions.first?.end
     guard due != suspicionDue else { return }

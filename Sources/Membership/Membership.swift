@@ -19,7 +19,7 @@ public struct Membership: Hashable, Sendable {
   public internal(set) var incarnation: UInt32 = 0
   var roster = Roster()
   var pendingUpdates = Dissemination()
-  /// The running suspicions, in ascending order of their ends. They all have the same timeout.
+  /// The running suspicions, in ascending order of their ends.
   var suspicions: ContiguousArray<Suspicion> = []
   /// When the suspicion timer fires; nil if it is not set.
   var suspicionDue: Instant?
@@ -45,7 +45,10 @@ public struct Membership: Hashable, Sendable {
 
   struct Suspicion: Hashable, Sendable {
     let node: NodeID
-    let end: Instant
+    let since: Instant
+    /// The members that are known to have raised it independently.
+    var accusers: [NodeID]
+    var end: Instant
   }
 
   /// - Parameters:
@@ -103,6 +106,12 @@ public struct Membership: Hashable, Sendable {
     case .ack where sender == message.target: send(.ack, in: message, to: message.initiator, &actions)
     case .ack: break
     }
+    updateSuspicionTimer(at: now, &actions)
+  }
+
+  /// Another detector has found that a member is silent. This has the effect of a failed probe.
+  public mutating func suspect(_ member: NodeID, at now: Instant, _ actions: inout Outbox<Action>) {
+    accuse(member, at: now, &actions)
     updateSuspicionTimer(at: now, &actions)
   }
 

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The wire form: fixed-width fields in the order of their declaration, the number of updates in one byte, and nine
-/// bytes for each update. The program that embeds the protocol encodes the message kind separately, together with its
+/// bytes for each update. The highest bit of its status says that four more follow, with its accuser. The program that embeds the protocol encodes the message kind separately, together with its
 /// own kinds.
 extension Membership.Message {
   public static let kinds: [StaticString] = ["Ping", "Ack", "PingRequest"]
@@ -9,7 +9,7 @@ extension Membership.Message {
   public var kind: UInt8 { form.rawValue }
 
   /// Exactly the number of bytes that `encode` writes.
-  public var wireSize: Int { 13 + 9 * updates.count }
+  public var wireSize: Int { updates.reduce(13) { $0 + ($1.accuser == nil ? 9 : 13) } }
 
   /// - Precondition: at most 255 updates.
   public func encode(into writer: inout WireWriter) {
@@ -20,7 +20,8 @@ extension Membership.Message {
     for update in updates {
       writer.write(update.node.rawValue)
       writer.write(update.incarnation)
-      writer.write(update.status.rawValue)
+      writer.write(update.status.rawValue | (update.accuser == nil ? 0 : 0x80))
+      if let accuser = update.accuser { writer.write(accuser.rawValue) }
     }
   }
 
@@ -35,8 +36,12 @@ extension Membership.Message {
     for _ in 0..<(try reader.byte()) {
       let node = NodeID(try reader.word32())
       let incarnation = try reader.word32()
-      let status: Membership.Status = try reader.value(expected: "alive, suspect or dead")
-      updates.append(Membership.Update(node, status, incarnation: incarnation))
+      let (position, byte) = (reader.position, try reader.byte())
+      guard let status = byte == 0x81 ? .suspect : Membership.Status(rawValue: byte) else {
+        throw WireError(position: position, expected: "alive, suspect or dead")
+      }
+      let accuser = byte == 0x81 ? NodeID(try reader.word32()) : nil
+      updates.append(Membership.Update(node, status, incarnation: incarnation).accused(by: accuser))
     }
     return Membership.Message(form, sequence: sequence, initiator: initiator, target: target, updates: updates)
   }
@@ -56,7 +61,9 @@ extension Membership.Message {
 
 extension Membership.Update {
   public func fold(into digest: inout Digest) {
-    digest.fold(UInt64(node.rawValue), UInt64(incarnation) << 8 | UInt64(status.rawValue))
+    digest.fold(
+      UInt64(node.rawValue) | UInt64(accuser.map { $0.rawValue + 1 } ?? 0) << 32,
+      UInt64(incarnation) << 8 | UInt64(status.rawValue))
   }
 
   /// `n3 suspect in 4`: the member, its status and its incarnation.

@@ -10,6 +10,15 @@ extension Membership {
     case roundRobin
   }
 
+  /// How long a suspicion lasts in a group of n members, with the multiplier m.
+  public enum SuspicionFormula: String, Hashable, Sendable, CaseIterable {
+    /// m × ⌈log₂(n + 1)⌉ periods.
+    case swim
+    /// Between m × max(1, log₁₀ n) periods and six times that. Each further member whose own probe fails shortens it, and m − 2 of
+    /// them make it the minimum (Lifeguard, section IV.B, with the constants of hashicorp/memberlist).
+    case memberlist
+  }
+
   /// The settings of the failure detector; the same for all members of a group.
   public struct Settings: Hashable, Sendable {
     /// The protocol period, in which each member probes one other member.
@@ -19,9 +28,11 @@ extension Membership {
     public package(set) var probeTimeout = Nanoseconds.milliseconds(200)
     /// The number of proxies that are asked to probe a target, the paper's k.
     public package(set) var proxies = 3
-    /// A suspicion lasts this × ⌈log₂(n + 1)⌉ periods in a group of n members. With 0, a failed probe confirms the
-    /// death at once, as in the paper before section 4.2.
+    public package(set) var suspicionFormula = SuspicionFormula.swim
+    /// With 0, a failed probe confirms the death at once, as in the paper before section 4.2.
     public package(set) var suspicionMultiplier = 3
+    /// Whether a failed probe raises a suspicion. If not, probes only spread updates, and another detector has to call `suspect`.
+    public package(set) var probesSuspect = true
     /// How probe targets are chosen.
     public package(set) var targetSelection = TargetSelection.random
     /// Each member sends an update this × ⌈log₂ n⌉ times in a group of n members, the paper's λ.
@@ -39,8 +50,22 @@ extension Membership {
     public static let standard = Settings()
 
     /// How long a suspicion lasts in a group of `members`.
-    public func suspicionTimeout(members: Int) -> Nanoseconds {
-      period * Int64(suspicionMultiplier * Self.ceilingOfLog2(members + 1))
+    ///
+    /// - Parameter confirmations: the number of its accusers besides the first. The default gives the shortest time.
+    public func suspicionTimeout(members: Int, confirmations: Int = .max) -> Nanoseconds {
+      guard suspicionFormula == .memberlist else {
+        return period * Int64(suspicionMultiplier * Self.ceilingOfLog2(members + 1))
+      }
+      let scale = max(1, Elementary.logarithm(Double(members)) / Elementary.logarithm(10))
+      let least = Double(period.count) * Double(suspicionMultiplier) * scale
+      let expected = expectedConfirmations(members: members)
+      guard confirmations < expected else { return Nanoseconds(Int64(least)) }
+      let progress = Elementary.logarithm(Double(confirmations + 1)) / Elementary.logarithm(Double(expected + 1))
+      return Nanoseconds(Int64(least * (6 - 5 * progress)))
+    }
+
+    func expectedConfirmations(members: Int) -> Int {
+      suspicionFormula == .swim || members < suspicionMultiplier ? 0 : max(0, suspicionMultiplier - 2)
     }
 
     /// The number of messages in which one member sends an update, in a group of `members`.

@@ -14,6 +14,8 @@ extension Membership {
   public struct Update: Hashable, Sendable {
     public let node: NodeID
     public let status: Status
+    /// The number of `accuser` plus one, or 0. It fits into the padding, because each member stores many claims.
+    private var accuserCode: UInt16 = 0
     /// The member's own counter. Only the member itself raises it, to refute claims about earlier incarnations.
     public let incarnation: UInt32
 
@@ -21,6 +23,17 @@ extension Membership {
       self.node = node
       self.status = status
       self.incarnation = incarnation
+    }
+
+    /// The member whose own probe has led to a suspicion. It is only sent if confirmations shorten suspicions, and only for the
+    /// first 65,535 members.
+    public var accuser: NodeID? { accuserCode == 0 ? nil : NodeID(UInt32(accuserCode - 1)) }
+
+    /// The same claim with another accuser.
+    public func accused(by member: NodeID?) -> Update {
+      var update = self
+      update.accuserCode = member.flatMap { UInt16(exactly: $0.index + 1) } ?? 0
+      return update
     }
 
     /// Whether this claim replaces `held`, which is about the same member. A higher incarnation wins, and within one

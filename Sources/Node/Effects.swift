@@ -33,6 +33,8 @@ public enum ProgramEffect<Message: Sendable, Record: Sendable, Response: Sendabl
   case exit(StaticText)
   /// Gives the host's processor a piece of work, which begins after all earlier ones. `workDone` reports its end.
   case work(WorkID, Demand)
+  /// From now on the process keeps this many bytes of memory, besides that of its work.
+  case retain(bytes: UInt64)
   /// Asks how much of the host's resources is in use. The answer is `resources`.
   case readResources
   /// Asks another host to kill its process and to start it again. The host carries this out, so that it works even if

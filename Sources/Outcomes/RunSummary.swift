@@ -103,6 +103,8 @@ package struct RunSummary: Hashable, Sendable {
     package var isOpen: Bool { end == "open" }
     /// The measurement that led to its end; nil if there was none.
     package var closedBy: String?
+    /// When and why an operator was told: `after 30.0 s, because no remedy is left`; nil if none was.
+    package var handedOver: String?
 
     private enum CodingKeys: String, CodingKey {
       case node
@@ -113,6 +115,7 @@ package struct RunSummary: Hashable, Sendable {
       case actions, end
       case endNS = "end_ns"
       case closedBy = "end_by"
+      case handedOver = "handed_over"
     }
 
     package init(node: String, atNS: Int64, cause: String, subject: String, isTrue: Bool) {

@@ -96,12 +96,13 @@ struct RunTables {
         return (action.atNS, " \(action.remedy)\(whose): \(action.isOpen ? "under way" : action.outcome)")
       }
       let length = incident.endNS.map { " after \(HumanFormat.duration($0 - incident.atNS))" } ?? ""
+      let handOver = incident.handedOver.map { ["handed over \($0)"] } ?? []
       let early = story.faultsStillActing(as: incident).map { "✗ while “\($0)” still acted" }
       return [
         .moment(incident.atNS), .text(incident.node),
         .lines(["\(incident.cause.inWords) of \(incident.subject)", incident.diagnosedBy ?? ""]),
         .text(incident.isTrue ? "a fault explains it" : "no fault explains it"), .moments(actions),
-        .lines([incident.end + length, incident.closedBy ?? ""] + early),
+        .lines([incident.end + length, incident.closedBy ?? ""] + handOver + early),
       ]
     }
     table(

@@ -121,7 +121,7 @@ extension Digest {
       case .reply(let request, let outcome):
         fold(22, request.rawValue)
         outcome.fold(into: &self)
-      case .exit, .work, .readResources, .restart: fold(23)
+      case .exit, .work, .retain, .readResources, .restart: fold(23)
       }
     }
   }

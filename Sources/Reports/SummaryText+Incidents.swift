@@ -14,6 +14,7 @@ extension Page {
       var story = incident.actions.map { action in
         action.remedy + (action.isOpen ? " goes on" : action.outcome == "done" ? "" : " \(action.outcome)")
       }
+      if let reason = incident.handedOver { story.append("handed over \(reason)") }
       let length = HumanFormat.duration((incident.endNS ?? incident.atNS) - incident.atNS)
       story.append(incident.isOpen ? incident.end : "\(incident.end) after \(length)")
       terminal.line(

@@ -18,6 +18,14 @@ public enum Shape: Hashable, Sendable {
   ///
   /// - `meanDegree`: from 0, which gives a spanning tree, to the lower of 256 and the number of nodes minus 1.
   case randomGeometric(meanDegree: Int, seed: UInt64)
+  /// Each node but the first is linked to its parent, at cost 1. The tree is filled level by level. `children` is at least 1.
+  case tree(children: Int)
+  /// A ring in which each node is also linked to the next but one, and to `shortcuts` random others, at cost 1 (Newman and Watts,
+  /// "Renormalization group analysis of the small-world network model", 1999). A shortcut that exists already is left out.
+  case smallWorld(shortcuts: Int, seed: UInt64)
+  /// Each node is linked to `links` earlier ones, at cost 1, which are chosen in proportion to their degrees (Barabási and Albert,
+  /// "Emergence of scaling in random networks", 1999). `links` is at least 1.
+  case scaleFree(links: Int, seed: UInt64)
   /// Exactly these links. The graph need not be connected.
   case listed([Edge])
 }

@@ -23,6 +23,10 @@ struct ShortestPaths: Sendable {
   /// - Parameter costs: the costs of the links, in the order of the rows; 0 if a link is down.
   /// - Complexity: O(e + n log c) for e links and the highest cost c.
   init(rows: Rows, costs: ContiguousArray<UInt16>, from source: Int) {
+    guard costs.reduce(0, |) > 1 else {
+      (hops, distances) = Self.breadthFirst(rows: rows, costs: costs, from: source)
+      return
+    }
     (hops, distances) = PathSearch.run(nodes: rows.offsets.count - 1, from: source) { search in
       while let first = search.queue.popLowest() {
         var node = first
@@ -33,6 +37,33 @@ struct ShortestPaths: Sendable {
             search.reach(neighbour, by: node == source ? neighbour : hop, at: distance + UInt32(costs[position]))
           }
           node = search.queue.following(node)
+        }
+      }
+    }
+  }
+
+  /// The same if all links cost 1, without a priority queue. The source's neighbors are visited in ascending order, so each level is
+  /// in ascending order of first hops, and a node is first reached over its lowest one.
+  private static func breadthFirst(rows: Rows, costs: ContiguousArray<UInt16>, from source: Int)
+    -> (hops: ContiguousArray<UInt16>, distances: ContiguousArray<UInt32>)
+  {
+    PathSearch.run(nodes: rows.offsets.count - 1, from: source) { search in
+      let (hops, distances) = (search.hops, search.distances)
+      withUnsafeTemporaryAllocation(of: UInt16.self, capacity: hops.count) { queue in
+        var (next, end) = (0, 1)
+        queue[0] = UInt16(source)
+        while next < end, end < hops.count {
+          let node = Int(queue[next])
+          next += 1
+          for position in rows.row(node) {
+            let neighbour = rows.neighbours[position]
+            guard distances[Int(neighbour)] == unreachable, costs[position] > 0 else { continue }
+            (hops[Int(neighbour)], distances[Int(neighbour)]) = (
+              node == source ? neighbour : hops[node], distances[node] + 1
+            )
+            queue[end] = neighbour
+            end += 1
+          }
         }
       }
     }

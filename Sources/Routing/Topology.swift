@@ -36,6 +36,12 @@ public struct Topology: Hashable, Sendable {
       }
       let plane = RandomPlane(points: nodes, seed: seed)
       links = .rows(Rows(nodes: nodes, edges: plane.edges(wished: (nodes * degree + 1) / 2)))
+    case .tree(let children):
+      links = .rows(Rows(nodes: nodes, edges: (1..<nodes).map { Self.edge(($0 - 1) / children, $0) }))
+    case .smallWorld(let shortcuts, let seed):
+      links = .rows(Rows(nodes: nodes, edges: Self.smallWorld(nodes, shortcuts: shortcuts, Choices(seed: seed))))
+    case .scaleFree(let count, let seed):
+      links = .rows(Rows(nodes: nodes, edges: Self.scaleFree(nodes, links: count, Choices(seed: seed))))
     case .listed(let edges):
       try Self.check(edges, nodes: nodes)
       let rows = Rows(nodes: nodes, edges: edges)
@@ -59,6 +65,33 @@ public struct Topology: Hashable, Sendable {
     for node in 0..<nodes {
       if (node + 1) % columns > 0, node + 1 < nodes { edges.append(edge(node, node + 1)) }
       if node + columns < nodes { edges.append(edge(node, node + columns)) }
+    }
+    return edges
+  }
+
+  private static func smallWorld(_ nodes: Int, shortcuts: Int, _ choices: Choices) -> [Edge] {
+    var seen: Set<Edge> = []
+    return (0..<nodes).flatMap { node in
+      let random = (0..<UInt64(shortcuts)).map {
+        Int(choices.choose(.topologyPoint, Entities(UInt64(node)), $0, below: UInt64(nodes)))
+      }
+      return ([(node + 1) % nodes, (node + 2) % nodes] + random).map { edge(min(node, $0), max(node, $0)) }
+        .filter { $0.first != $0.second && seen.insert($0).inserted }
+    }
+  }
+
+  private static func scaleFree(_ nodes: Int, links: Int, _ choices: Choices) -> [Edge] {
+    var edges: [Edge] = []
+    for node in 1..<nodes {
+      var (targets, draws) = (node <= links ? Array(0..<node) : [], UInt64(0))
+      while targets.count < min(links, node) {
+        // A random end of a random link is a node in proportion to its degree.
+        let end = Int(choices.choose(.topologyPoint, Entities(UInt64(node)), draws, below: UInt64(2 * edges.count)))
+        let target = (end % 2 == 0 ? edges[end / 2].first : edges[end / 2].second).index
+        if !targets.contains(target) { targets.append(target) }
+        draws += 1
+      }
+      edges += targets.map { edge($0, node) }
     }
     return edges
   }

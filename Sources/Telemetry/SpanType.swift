@@ -6,6 +6,7 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
   case forward, serve
   case cycle, monitor, analyze, plan, execute, knowledge, incident
   case restart, reroute, throttle, failover, quarantine, release
+  case scaleUp, scaleDown, clearCache, degrade, reweight
   case sync, merge
   case violation
   case request
@@ -124,6 +125,15 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
       Self.action("network.adaptation.failover", "An incident's action: other nodes take a node's keys.")
     case .quarantine: Self.action("network.adaptation.quarantine", "An incident's action: a node leaves service.")
     case .release: Self.action("network.adaptation.release", "An incident's action: a node returns to service.")
+    case .scaleUp: Self.action("network.adaptation.scale_up", "An incident's action: a spare node enters service.")
+    case .scaleDown:
+      Self.action("network.adaptation.scale_down", "An incident's action: a node becomes a spare again.")
+    case .clearCache:
+      Self.action("network.adaptation.clear_cache", "An incident's action: a node empties its cache.")
+    case .degrade:
+      Self.action("network.adaptation.degrade", "An incident's action: a node stops waiting for a dependency.")
+    case .reweight:
+      Self.action("network.adaptation.reweight", "An incident's action: a node calls other upstream nodes.")
     case .sync:
       Definition(
         "crdt.sync", kind: .client, method: "Sync", number: "crdt.sequence", host: "server.address",

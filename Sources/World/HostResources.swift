@@ -36,8 +36,9 @@ import Primitives
   @usableFromInline var worked = Nanoseconds.zero
   @usableFromInline var loaded = Nanoseconds.zero
   @usableFromInline var readAt = Instant.zero
-  /// The bytes that jobs use, and the bytes that are leaked.
+  /// The bytes that jobs use, that the process keeps, and that are leaked.
   @usableFromInline var held: UInt64 = 0
+  @usableFromInline var retained: UInt64 = 0
   @usableFromInline var leaked: UInt64 = 0
   @usableFromInline var leakRate: UInt64 = 0
   @usableFromInline var leakSince = Instant.zero

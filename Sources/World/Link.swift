@@ -6,9 +6,10 @@ import RPC
 @usableFromInline struct Link: Sendable {
   @usableFromInline let from: NodeID
   @usableFromInline let to: NodeID
-  @usableFromInline var profile: LinkProfile { didSet { dropsOrCorrupts = profile.dropsOrCorrupts } }
+  /// Most links have the same profile. They share it, so that more of them fit into the processor's caches.
+  @usableFromInline var shared: Boxed<LinkProfile>
   /// Cached here, so that the profile is not read for every message.
-  @usableFromInline private(set) var dropsOrCorrupts: Bool
+  @usableFromInline var dropsOrCorrupts: Bool
   /// The number of the connection. Messages that were sent over an earlier one never arrive.
   @usableFromInline var connection: UInt32 = 0
   @usableFromInline var closeReason = DropReason.reset
@@ -35,8 +36,16 @@ import RPC
   init(from: NodeID, to: NodeID, profile: LinkProfile) {
     self.from = from
     self.to = to
-    self.profile = profile
+    shared = Boxed(profile)
     dropsOrCorrupts = profile.dropsOrCorrupts
+  }
+
+  @inlinable var profile: LinkProfile {
+    _read { yield shared.value }
+    set {
+      guard newValue != shared.value else { return }
+      (shared, dropsOrCorrupts) = (Boxed(newValue), newValue.dropsOrCorrupts)
+    }
   }
 
   @inlinable
@@ -103,6 +112,10 @@ import RPC
     if (links.count + 1) * 2 > slots.count {
       slots = ContiguousArray(repeating: 0, count: slots.count * 2)
       for index in links.indices { occupy(index, links[index]) }
+    }
+    var link = link
+    if let like = [links.first, links.last].first(where: { $0?.profile == link.profile }) ?? nil {
+      link.shared = like.shared
     }
     links.append(link)
     occupy(links.count - 1, link)

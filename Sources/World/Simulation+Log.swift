@@ -90,6 +90,7 @@ extension Simulation {
     case .exit(let reason): (.process, "ends itself: \(reason)")
     case .work(let work, let demand):
       (.process, "begins work \(work.rawValue) of \(HumanFormat.duration(demand.time.count))")
+    case .retain(let bytes): (.process, "keeps \(bytes) bytes of memory")
     case .readResources: (.process, "reads its resources")
     case .restart(let endpoint): (.process, "orders \(plan.names[endpoint.host.index]) to start anew")
     }

@@ -6,7 +6,7 @@ import Telemetry
 extension Simulation {
   @usableFromInline mutating func start(_ index: Int) {
     guard processes[index].state == .down, !processes[index].isKeptDown else { return }
-    processes[index].state = processes[index].service == nil ? .up : .slow
+    setState(of: index, to: processes[index].service == nil ? .up : .slow)
     if processes[index].incarnation > 0 { processes[index].restarts += 1 }
     let recovered = processes[index].disk.recovered(restarts: processes[index].restarts)
     for damagedRecord in processes[index].disk.damagedRecords where damagedRecord.kind != .torn {
@@ -32,7 +32,7 @@ extension Simulation {
     precondition(processes[index].state != .down, "a process that is down cannot crash")
     if recorder.isOn { recordEnd(ofProcess: index, reason) }
     advanceLeak(of: index)
-    processes[index].state = .down
+    setState(of: index, to: .down)
     processes[index].incarnation += 1
     processes[index].isBusy = false
     loseWork(of: index)

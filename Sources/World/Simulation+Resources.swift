@@ -97,7 +97,9 @@ extension Simulation {
   }
 
   @inlinable
-  func memory(of index: Int) -> UInt64 { plan.resources.idle &+ resources[index].held &+ resources[index].leaked }
+  func memory(of index: Int) -> UInt64 {
+    plan.resources.idle &+ resources[index].held &+ resources[index].retained &+ resources[index].leaked
+  }
 
   /// Schedules the end of the process for the moment when its memory reaches the limit.
   @inlinable
@@ -142,7 +144,7 @@ extension Simulation {
   /// The process has ended. Its jobs are lost, and its memory is free again.
   mutating func loseWork(of index: Int) {
     resources[index].jobs.removeAll()
-    (resources[index].held, resources[index].leaked) = (0, 0)
+    (resources[index].held, resources[index].retained, resources[index].leaked) = (0, 0, 0)
     rescheduleWork(of: index)
     if let handle = resources[index].full { queue.cancel(handle) }
     resources[index].full = nil

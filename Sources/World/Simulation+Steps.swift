@@ -116,6 +116,10 @@ extension Simulation {
     case .work(let work, let demand):
       foldEffect(index, 10, work.rawValue)
       begin(work, demand, of: index)
+    case .retain(let bytes):
+      foldEffect(index, 14, bytes)
+      resources[index].retained = bytes
+      rescheduleOutOfMemory(of: index)
     case .readResources:
       foldEffect(index, 11, 0)
       readResources(of: index)

@@ -38,14 +38,13 @@ extension Simulation {
     operations.arrivals = number &+ 1
     if workload.value.goesOn(from: number + 1) { scheduleArrival(number + 1, after: now, workload) }
     guard workload.value.makes(number) else { return }
-    var live: UInt64 = 0
-    for target in workload.value.targets where processes[target].state != .down { live &+= 1 }
+    let targets = workload.value.targets
+    let live = targets.count - down.count(where: targets.contains)
     guard live > 0 else { return }
-    var chosen = choices.choose(.arrivalTarget, Entities(number), 0, below: live)
-    for target in workload.value.targets where processes[target].state != .down {
-      if chosen == 0 { return invoke(number, at: target, workload) }
-      chosen &-= 1
-    }
+    var target = targets.lowerBound + Int(choices.choose(.arrivalTarget, Entities(number), 0, below: UInt64(live)))
+    // Each target that is down, up to the chosen one, moves the choice up by one.
+    for index in down where index >= targets.lowerBound && index <= target { target += 1 }
+    invoke(number, at: target, workload)
   }
 
   /// A client makes its next request. Its number combines those of the turn and of the client, and is unique.

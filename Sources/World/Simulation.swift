@@ -43,6 +43,8 @@ import Telemetry
   @usableFromInline var operations = OperationHistory<P>()
   @usableFromInline var telemetry: TelemetryRecorder
   @usableFromInline var recorder: TraceRecorder
+  /// The indices of the processes that are down, in ascending order. Each request asks for them, and must not read all processes.
+  @usableFromInline var down: ContiguousArray<Int>
   /// The number of processes that a fault makes slow.
   @usableFromInline var slowProcesses = 0
   @usableFromInline var nextSample: Instant
@@ -74,6 +76,7 @@ import Telemetry
       plan.programs.enumerated().map { Process(endpoint: Endpoint(NodeID(UInt32($0.offset))), program: $0.element) }
     )
     for (index, files) in plan.disksHold.enumerated() { processes[index].disk = ProcessDisk(holding: files) }
+    down = ContiguousArray(plan.programs.indices)
     timers = ContiguousArray(repeating: nil, count: processes.count * StepLimits.timers)
     draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
     faults = FaultTracker(plan.faults)
@@ -112,6 +115,14 @@ import Telemetry
   @usableFromInline package func program(_ index: Int) -> P { processes[index].program }
 
   @usableFromInline package func isUp(_ index: Int) -> Bool { processes[index].state != .down }
+
+  /// Changes the state of a process that may be down before or after.
+  mutating func setState(of index: Int, to state: ProcessState) {
+    let place = down.indices.partitioningIndex { down[$0] >= index }
+    if !isUp(index) { down.remove(at: place) }
+    if state == .down { down.insert(index, at: place) }
+    processes[index].state = state
+  }
 }
 
 // MARK: - Running

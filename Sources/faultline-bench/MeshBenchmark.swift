@@ -8,20 +8,22 @@ struct MeshBenchmark: BenchmarkGroup {
   let name = "mesh"
   let rows = [
     "mesh/swim-100", "mesh/swim-1000", "mesh/swim-10000", "mesh/links-100", "mesh/links-1000", "mesh/geometric-100",
-    "mesh/geometric-1000", "mesh/healing-100", "mesh/healing-1000",
+    "mesh/geometric-1000", "mesh/healing-100", "mesh/healing-1000", "mesh/world-100", "mesh/world-1000",
   ]
-  let longRows = ["mesh/links-10000", "mesh/geometric-10000", "mesh/healing-10000"]
+  let longRows = ["mesh/links-10000", "mesh/geometric-10000", "mesh/healing-10000", "mesh/world-10000"]
 
   /// Measures simulated seconds per second of CPU time, with all checks on; the median of several runs.
   func measure(_ row: String, options: Options) throws -> Benchmark {
     let parts = row.split(separator: "-")
     guard let nodes = parts.last.flatMap({ Int($0) }) else { preconditionFailure("each row ends with a number") }
+    let healing = ", work: {exponential: {mean: 5ms}}, healing: {interval: 3s}"
     let text =
       switch parts[0] {
       case "mesh/swim": Self.swim(nodes)
       case "mesh/links": Self.links(nodes)
-      case "mesh/geometric": Self.geometric(nodes, more: "")
-      default: Self.geometric(nodes, more: ", work: {exponential: {mean: 5ms}}, healing: {interval: 3s}")
+      case "mesh/geometric": Self.routed(nodes, more: "")
+      case "mesh/world": Self.routed(nodes, on: "{small_world: {shortcuts: 2}}", more: healing)
+      default: Self.routed(nodes, more: healing)
       }
     let scenario = try ScenarioReader.read(text: text, file: "benchmark.yaml")
     var speeds: [Double] = []
@@ -69,12 +71,12 @@ struct MeshBenchmark: BenchmarkGroup {
     """
   }
 
-  /// A random geometric mesh with eight neighbors per node on average. Each node sends hellos, a probe and a request
+  /// A mesh with eight neighbors per node on average. Each node sends hellos, a probe and a request
   /// per second.
   ///
   /// - Parameter more: further settings of the mesh. With healing, a control loop runs every three seconds.
-  private static func geometric(_ nodes: Int, more: String) -> String {
-    // Routes get longer with the square root of the number of nodes, and 10,000 nodes send about two million messages
+  private static func routed(_ nodes: Int, on topology: String = "{random: {degree: 8}}", more: String) -> String {
+    // In a geometric mesh, routes get longer with the square root of the number of nodes, and 10,000 nodes send about two million messages
     // per second.
     let seconds = nodes > 1_000 ? 10 : 30
     return """
@@ -84,7 +86,7 @@ struct MeshBenchmark: BenchmarkGroup {
       cluster:
         nodes: \(nodes)
         program: mesh
-        mesh: {topology: {random: {degree: 8}}, hello: 1s, requests: \(nodes)/s\(more)}
+        mesh: {topology: \(topology), hello: 1s, requests: \(nodes)/s\(more)}
       network: {transport: datagram, latency: {uniform: [1ms, 5ms]}}
       expect: [safety, {measure: operations_ok, at_least: \(nodes * (seconds - 5))}]
       """

@@ -23,10 +23,16 @@ struct Options: ParsableCommand {
     help: ArgumentHelp("The source of the C++ reference; by default that of this package.", valueName: "file"))
   var referenceSource: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "A trace from josephg/editing-traces, for the rows that begin with crdt/text.", valueName: "file"))
+  var editingTrace: String?
+
   private static var groups: [any BenchmarkGroup] {
     [
       EventQueueBenchmark(), DigestBenchmark(), SimulationBenchmark(), CommitBenchmark(), SnapshotBenchmark(),
-      MeshBenchmark(), GuestBenchmark(), ServerBenchmark(), LinearizabilityBenchmark(), TelemetryBenchmark(),
+      MeshBenchmark(), CRDTBenchmark(), GuestBenchmark(), ServerBenchmark(), LinearizabilityBenchmark(),
+      TelemetryBenchmark(),
     ]
   }
 

@@ -15,7 +15,7 @@ struct ReferenceProgram {
   /// Returns nil, after a message on standard error, if there is no source or no compiler. The rows then have no
   /// reference.
   init?(source: String?, in folder: URL) {
-    guard let source = source.map({ URL(fileURLWithPath: $0) }) ?? Self.findSource(),
+    guard let source = source.map({ URL(fileURLWithPath: $0) }) ?? Self.findSource("priority_queue.cpp"),
       FileManager.default.fileExists(atPath: source.path)
     else {
       complain("the reference's source was not found; see --reference-source")
@@ -39,11 +39,21 @@ struct ReferenceProgram {
     return Answer(cost: cost, checksum: checksum)
   }
 
+  /// Runs a reference in Python, which prints two numbers.
+  static func python(_ name: String, _ arguments: [String]) throws -> [Double] {
+    let output = findSource(name).flatMap { try? run(["python3", $0.path] + arguments) } ?? ""
+    let numbers = output.split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
+    guard numbers.count == 2 else {
+      throw ReferenceError(message: "\(name) failed; it needs `pip install loro pycrdt`")
+    }
+    return numbers
+  }
+
   /// Finds the source in the package from which this executable was built. `.build/…` is below the package's folder.
-  private static func findSource() -> URL? {
+  private static func findSource(_ name: String) -> URL? {
     var folder = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
     while folder.path != "/" {
-      let source = folder.appendingPathComponent("Sources/faultline-bench/Reference/priority_queue.cpp")
+      let source = folder.appendingPathComponent("Sources/faultline-bench/Reference/\(name)")
       if FileManager.default.fileExists(atPath: source.path) { return source }
       folder.deleteLastPathComponent()
     }

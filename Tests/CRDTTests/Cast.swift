@@ -56,6 +56,86 @@ extension LWWMap<UInt64, UInt64>: Subject {
   }
 }
 
+extension GSet<UInt64>: Subject {
+  static var changes: Int { 2 }
+  mutating func change(_ kind: Int, by actor: inout Actor) -> GSet { add(UInt64(kind)) }
+}
+
+extension TwoPhaseSet<UInt64>: Subject {
+  static var changes: Int { 4 }
+  mutating func change(_ kind: Int, by actor: inout Actor) -> TwoPhaseSet {
+    kind % 2 == 0 ? add(UInt64(kind / 2)) : remove(UInt64(kind / 2))
+  }
+}
+
+extension RemoveWinsSet<UInt64>: Subject {
+  static var changes: Int { 4 }
+  mutating func change(_ kind: Int, by actor: inout Actor) -> RemoveWinsSet {
+    // The laws hold even if the state that is collected is not stable.
+    kind == 3 ? collect(stable: self) : kind == 2 ? remove(0, by: actor.id) : add(UInt64(kind), by: actor.id)
+  }
+}
+
+extension SiblingRegister where Value == Int {
+  static var changes: Int { 3 }
+  mutating func change(_ kind: Int, by actor: inout Actor) -> Self {
+    kind == 0
+      ? removeAll() : kind == 1 ? write(1, by: actor.id) : write(2, by: actor.id, replacing: CausalContext())
+  }
+}
+
+enum Lowest: MergeRule {
+  static func merge(_ values: [Int]) -> Int { values.min()! }
+}
+
+extension MVRegister<Int>: Subject {}
+extension ReviewedRegister<Int>: Subject {}
+extension CustomRegister<Lowest>: Subject {}
+
+extension Text: Subject {
+  static var changes: Int { 5 }
+  mutating func change(_ kind: Int, by actor: inout Actor) -> Text {
+    kind < 3
+      ? insert("aé", at: count * kind / 2, by: actor.id) : remove(kind == 3 ? count / 2..<count : 0..<min(count, 1))
+  }
+}
+
+extension ORMap: Subject where Key == UInt64, Value: Subject {
+  static var changes: Int { Value.changes + 2 }
+  mutating func change(_ kind: Int, by actor: inout Actor) -> ORMap {
+    kind == 0 ? remove(0) : update(kind == 1 ? 1 : 0) { _ = $0.change(max(kind - 2, 0), by: &actor) }
+  }
+}
+
+struct Card: Document, Subject {
+  var votes = GCounter()
+  var due = ReviewedRegister<Int>()
+  var readers = RemoveWinsSet<UInt64>()
+  var comments = ORMap<String, ReviewedRegister<Int>>()
+
+  static let fields: [DocumentField<Card>] = [
+    .init("votes", \.votes), .init("due", \.due), .init("readers", \.readers), .init("comments", \.comments),
+  ]
+
+  static var changes: Int { 4 }
+  mutating func change(_ kind: Int, by actor: inout Actor) -> Card {
+    switch kind {
+    case 0: update(\.votes) { $0.change(0, by: &actor) }
+    case 1: update(\.due) { $0.change(1, by: &actor) }
+    default: update(\.readers) { $0.change(2 * (kind - 2), by: &actor) }
+    }
+  }
+}
+
+let subjects: [any Subject.Type] = [
+  GCounter.self, PNCounter.self, GSet<UInt64>.self, TwoPhaseSet<UInt64>.self, ORSet<UInt64>.self,
+  RemoveWinsSet<UInt64>.self,
+  LWWRegister<UInt64>.self, MVRegister<Int>.self, ReviewedRegister<Int>.self, CustomRegister<Lowest>.self,
+  LWWMap<UInt64, UInt64>.self, Text.self, ORMap<UInt64, Text>.self,
+  ORMap<UInt64, ORMap<UInt64, RemoveWinsSet<UInt64>>>.self,
+  Card.self, VersionVector.self, CausalContext.self,
+]
+
 extension VersionVector: Subject {
   static var changes: Int { 1 }
   mutating func change(_ kind: Int, by actor: inout Actor) -> VersionVector {

@@ -129,7 +129,8 @@ struct DeltaSyncTests {
       sync.record(delta)
     }
 
-    var hasGap: Bool { state.wireSize > state.vector.wireSize + 4 }
+    /// Whether a replica has more than one range of dots, or one that does not begin with its first.
+    var hasGap: Bool { state.ranges.contains { $0.numbers.lowerBound != 1 } }
   }
 
   private struct Letter {

@@ -16,6 +16,7 @@ struct LawTests {
         let both = one.merged(with: other)
         #expect(both == other.merged(with: one), "merging is commutative")
         #expect(both.merged(with: one) == both && both.merged(with: other) == both, "what is merged is above both")
+        if numbers.next(below: 4) == 0 { checkDigest(of: one, at: other) }
         var changed = one
         #expect(changed.merge(other) == (both != one), "whether something came by it is told")
       }
@@ -27,6 +28,15 @@ struct LawTests {
       )
       #expect(a.merged(with: b).merged(with: c) == a.merged(with: b.merged(with: c)), "merging is associative")
     }
+  }
+
+  private func checkDigest<State: Subject>(of one: State, at other: State) {
+    var writer = WireWriter()
+    one.encodeDigest(into: &writer)
+    var reader = WireReader(writer.bytes)
+    let difference = try? other.difference(fromDigest: &reader)
+    #expect(difference.map(one.merged) == one.merged(with: other), "the difference adds what the whole state would")
+    #expect(one != other || difference == State(), "equal states have no difference")
   }
 
   /// Checks that merging all deltas in any order, and twice, gives the merged state of all replicas.
@@ -63,13 +73,7 @@ struct LawTests {
 
   @Test("The laws hold in random histories of two to four replicas", arguments: 1...60)
   func random(seed: Int) {
-    random(GCounter.self, seed: seed)
-    random(PNCounter.self, seed: seed)
-    random(ORSet<UInt64>.self, seed: seed)
-    random(LWWRegister<UInt64>.self, seed: seed)
-    random(LWWMap<UInt64, UInt64>.self, seed: seed)
-    random(VersionVector.self, seed: seed)
-    random(CausalContext.self, seed: seed)
+    for subject in subjects { random(subject, seed: seed) }
   }
 
   private func exhaustive<State: Subject>(_: State.Type, length: Int) {
@@ -89,15 +93,10 @@ struct LawTests {
     go(Company(2), length)
   }
 
-  @Test("The laws hold in every history of two replicas and a few changes")
-  func exhaustive() {
-    exhaustive(GCounter.self, length: 4)
-    exhaustive(PNCounter.self, length: 4)
-    exhaustive(ORSet<UInt64>.self, length: 4)
-    exhaustive(LWWRegister<UInt64>.self, length: 4)
-    exhaustive(LWWMap<UInt64, UInt64>.self, length: 4)
-    exhaustive(VersionVector.self, length: 5)
-    exhaustive(CausalContext.self, length: 5)
+  @Test("The laws hold in every history of two replicas and a few changes", arguments: subjects.indices)
+  func exhaustive(subject: Int) {
+    exhaustive(
+      subjects[subject], length: subjects[subject].changes == 1 ? 5 : subjects[subject].changes <= 4 ? 4 : 3)
   }
 
   private func survives<State: Subject>(_: State.Type, seed: Int) throws {
@@ -126,12 +125,6 @@ struct LawTests {
 
   @Test("Values survive encoding, and damaged bytes are rejected or decode to a valid value", arguments: 1...20)
   func codec(seed: Int) throws {
-    try survives(GCounter.self, seed: seed)
-    try survives(PNCounter.self, seed: seed)
-    try survives(ORSet<UInt64>.self, seed: seed)
-    try survives(LWWRegister<UInt64>.self, seed: seed)
-    try survives(LWWMap<UInt64, UInt64>.self, seed: seed)
-    try survives(VersionVector.self, seed: seed)
-    try survives(CausalContext.self, seed: seed)
+    for subject in subjects { try survives(subject, seed: seed) }
   }
 }

@@ -130,6 +130,87 @@ struct TypeTests {
     #expect(map[1] == nil, "what is older does not come back")
   }
 
+  @Test("A removal from a remove-wins set wins over a concurrent addition, and loses to a later one")
+  func removeWins() {
+    var (one, two) = (RemoveWinsSet<String>(), RemoveWinsSet<String>())
+    one.remove("x", by: a)
+    two.add("x", by: b)
+    two.merge(one)
+    #expect(two.elements.isEmpty && two.removed == ["x"])
+    two.add("x", by: b)
+    #expect(one.merged(with: two).elements == ["x"])
+  }
+
+  @Test("A two-phase set never takes a removed element back")
+  func twoPhases() {
+    var set = TwoPhaseSet<Int>()
+    set.add(1)
+    let earlier = set
+    set.remove(1)
+    set.add(1)
+    #expect(!set.merged(with: earlier).contains(1))
+  }
+
+  @Test("Two clients that write through one replica without seeing each other leave siblings")
+  func dottedVersions() {
+    var register = MVRegister<String>()
+    register.write("old", by: a)
+    let seen = register.store.dots
+    register.write("first", by: a, replacing: seen)
+    register.write("second", by: a, replacing: seen)
+    #expect(register.values == ["first", "second"])
+    register.write("both", by: a, replacing: register.store.dots)
+    #expect(register.values == ["both"])
+  }
+
+  @Test("A rule combines concurrent writes, but not a write with those that it has replaced")
+  func customRule() {
+    var (one, two) = (CustomRegister<Lowest>(), CustomRegister<Lowest>())
+    one.write(5, by: a)
+    two.write(3, by: b)
+    one.merge(two)
+    #expect(one.value == 3)
+    one.write(9, by: a)
+    #expect(one.merged(with: two).value == 9)
+  }
+
+  @Test("Different concurrent writes wait for a person, whose choice resolves them everywhere")
+  func review() {
+    var (one, two) = (Card(), Card())
+    one.due.write(1, by: a)
+    two.due.write(1, by: b)
+    one.comments.update("first") { $0.write(7, by: a) }
+    two.comments.update("first") { $0.write(8, by: b) }
+    one.merge(two)
+    #expect(one.due.value == 1 && one.comments["first"].value == nil)
+    #expect(one.conflicts.map(\.path) == [["comments", "first"]])
+    #expect(
+      one.conflicts.flatMap(\.alternatives).map { "\($0.dot.replica.node.name) \($0.value)" } == ["n1 7", "n2 8"])
+    two.merge(one.update(\.comments) { $0.update("first") { $0.write(8, by: a) } })
+    #expect(two.conflicts.isEmpty && two.comments["first"].value == 8)
+  }
+
+  @Test("Removing a key of a map leaves what was added to its value concurrently")
+  func nested() {
+    var one = ORMap<String, ORSet<Int>>()
+    one.update("k") { $0.add(1, by: a) }
+    var two = one
+    one.remove("k")
+    two.update("k") { $0.add(2, by: b) }
+    #expect(one.keys.isEmpty && one.merged(with: two)["k"].elements == [2])
+  }
+
+  @Test("A tombstone stays as long as an addition that has lost to it is not stable")
+  func unstableLoser() {
+    var (one, two) = (RemoveWinsSet<Int>(), RemoveWinsSet<Int>())
+    one.remove(1, by: a)
+    let stable = one
+    one.merge(two.add(1, by: b))
+    #expect(one.collect(stable: stable) == RemoveWinsSet() && one.tombstones == 1)
+    two.merge(one.collect(stable: one))
+    #expect(one.tombstones == 0 && one.elements.isEmpty && two == one)
+  }
+
   @Test("A version vector covers another if it contains all of the other's changes")
   func vectors() {
     var (one, two) = (VersionVector(), VersionVector())

@@ -1,7 +1,7 @@
-import CRDT
 import Node
 import Primitives
 import ReplicaProgram
+import Replication
 import Testing
 
 @Suite("The replica checker")
@@ -46,9 +46,17 @@ struct ReplicaCheckerTests {
     }
 
     /// The node receives this full state.
-    mutating func hear(_ node: Int, _ state: SharedObjects) {
-      let parcel = ReplicaParcel(.init(incarnation: 0, number: 1, receiver: nil, state: state))
-      step(node, .message(.parcel(parcel), from: Endpoint(NodeID(UInt32(1 - node)))))
+    mutating func hear(_ node: Int, _ state: Versioned<SharedObjects>) {
+      step(node, .message(Self.message(state, from: 1 - node), from: Endpoint(NodeID(UInt32(1 - node)))))
+    }
+
+    func snapshot(_ node: Int) -> Versioned<SharedObjects> { nodes[node].replicator.snapshot }
+
+    static func message(_ state: Versioned<SharedObjects>, from node: Int) -> ReplicaMessage {
+      ReplicaMessage(
+        SyncMessage(
+          from: ReplicaID(NodeID(UInt32(node))), to: NodeID(UInt32(1 - node)), known: state.known,
+          .parcel(.init(incarnation: 0, number: 1, receiver: nil, state: state))))
     }
 
     mutating func restart(_ node: Int, finding written: [Effect<Replica>]) {
@@ -60,25 +68,19 @@ struct ReplicaCheckerTests {
   }
 
   /// Objects that claim to know changes but contain none of them.
-  static func hollow(_ known: VersionVector) throws -> SharedObjects {
-    var writer = WireWriter()
-    GCounter().encode(into: &writer)
-    PNCounter().encode(into: &writer)
-    ORSet<UInt64>().encode(into: &writer)
-    LWWRegister<UInt64>().encode(into: &writer)
-    LWWMap<UInt64, UInt64>().encode(into: &writer)
-    known.encode(into: &writer)
-    var reader = WireReader(writer.bytes)
-    return try SharedObjects.decode(from: &reader)
+  static func hollow(_ known: VersionVector) -> Versioned<SharedObjects> {
+    var hollow = Versioned<SharedObjects>()
+    hollow.known = known
+    return hollow
   }
 
   @Test("A change that no client made violates nothing-invented", arguments: [false, true])
   func invented(_ made: Bool) {
     var scene = Scene()
-    var elsewhere = SharedObjects()
+    var elsewhere = Replicator<SharedObjects>(ReplicaID(NodeID(1)), members: [NodeID(1)])
     if made { scene.ask(1, .increment(3)) }
-    _ = elsewhere.perform(.increment(3), by: ReplicaID(NodeID(1))) { fatalError("a counter has no clock") }
-    scene.hear(0, elsewhere)
+    elsewhere.change(at: .zero) { $0.perform(.increment(3), at: $1) }
+    scene.hear(0, elsewhere.snapshot)
     #expect(scene.fired.first == (made ? nil : "nothing-invented"))
   }
 
@@ -122,10 +124,10 @@ struct ReplicaCheckerTests {
   func hastyMessage(_ token: WriteToken?) {
     var scene = Scene()
     scene.ask(0, .add(1))
-    let parcel = ReplicaParcel(.init(incarnation: 0, number: 1, receiver: nil, state: scene.nodes[0].objects))
+    let message = Scene.message(scene.snapshot(0), from: 0)
     scene.checker.observe(
       .connectionClosed(Endpoint(NodeID(1))),
-      effects: Self.effects(.send(.parcel(parcel), to: Endpoint(NodeID(1)), after: token, under: nil)),
+      effects: Self.effects(.send(message, to: Endpoint(NodeID(1)), after: token, under: nil)),
       program: scene.nodes[0], process: 0, at: scene.now)
     #expect(scene.fired == (token == nil ? ["durable-before-told"] : []))
   }
@@ -160,11 +162,11 @@ struct ReplicaCheckerTests {
   }
 
   @Test("A wrong state after a restart violates strong-convergence immediately")
-  func wrongStart() throws {
+  func wrongStart() {
     var scene = Scene()
     scene.ask(0, .put(1, 2))
     scene.step(0, .writeCompleted(WriteToken(1)))
-    let hollow = ReplicaRecord(objects: try Self.hollow(scene.nodes[0].objects.known))
+    let hollow = ReplicaRecord(Self.hollow(scene.nodes[0].known))
     scene.restart(0, finding: [.append(hollow, to: FileID(0))])
     #expect(scene.fired == ["strong-convergence"])
   }
@@ -181,42 +183,94 @@ struct ReplicaCheckerTests {
   @Test(
     "Replicas that know the same changes but have different states violate strong-convergence",
     arguments: [false, true])
-  func diverged(_ diverges: Bool) throws {
+  func diverged(_ diverges: Bool) {
     var scene = Scene()
     scene.ask(0, .put(1, 2))
-    let objects = scene.nodes[0].objects
-    scene.hear(1, diverges ? try Self.hollow(objects.known) : objects)
+    let objects = scene.snapshot(0)
+    scene.hear(1, diverges ? Self.hollow(objects.known) : objects)
     #expect(scene.fired == (diverges ? ["strong-convergence"] : []))
   }
 
   static let operations: [(operation: ReplicaOperation, object: String)] = [
     (.increment(2), "the counter"), (.adjust(-2), "the balance"), (.add(1), "the set"), (.write(9), "the register"),
-    (.put(1, 2), "the map"),
+    (.put(1, 2), "the map"), (.include(1, in: .growOnly), "the grow_only_set"),
+    (.include(1, in: .twoPhase), "the two_phase_set"),
+    (.exclude(1, from: .removeWins), "the remove_wins_set"), (.include(1, in: .nested(2)), "the set under key 2"),
+    (.assign(3), "the multi_value"), (.insert(1, at: 0), "the text"),
   ]
 
   @Test("A state that does not match the known changes violates state-follows-changes", arguments: operations)
-  func wrongState(_ operation: ReplicaOperation, _ object: String) throws {
+  func wrongState(_ operation: ReplicaOperation, _ object: String) {
     var scene = Scene()
     scene.ask(0, operation)
     scene.ask(1, .add(7))
-    scene.hear(1, scene.nodes[0].objects)
+    scene.hear(1, scene.snapshot(0))
     #expect(scene.fired == [])
     scene = Scene()
     scene.ask(0, operation)
     scene.ask(1, .add(7))
-    scene.hear(1, try Self.hollow(scene.nodes[0].objects.known))
+    scene.hear(1, Self.hollow(scene.nodes[0].known))
     #expect(scene.fired == ["state-follows-changes"])
     #expect(scene.checker.violations.first?.detail.contains(object) == true)
+  }
+
+  @Test(
+    "Forgetting a tombstone that a member has not stored violates collection-is-stable", arguments: [false, true])
+  func earlyCollection(_ isStored: Bool) {
+    var scene = Scene()
+    scene.ask(0, .exclude(1, from: .removeWins))
+    scene.step(0, .timerFired(TimerID(0)))
+    if isStored {
+      scene.hear(1, scene.snapshot(0))
+      scene.step(1, .writeCompleted(WriteToken(1)))
+    }
+    scene.hear(0, scene.snapshot(0))
+    scene.step(0, .timerFired(TimerID(0)))
+    #expect(scene.nodes[0].objects.tombstones == 0 && scene.fired == (isStored ? [] : ["collection-is-stable"]))
+  }
+
+  @Test(
+    "An addition that takes effect because a tombstone is gone violates collection-keeps-values",
+    arguments: [false, true])
+  func revived(_ isCollected: Bool) {
+    var scene = Scene()
+    scene.ask(0, .exclude(1, from: .removeWins))
+    scene.step(0, .timerFired(TimerID(0)))
+    let unaware = scene.nodes[1]
+    scene.hear(1, scene.snapshot(0))
+    scene.step(1, .writeCompleted(WriteToken(1)))
+    scene.hear(0, scene.snapshot(1))
+    if isCollected { scene.step(0, .timerFired(TimerID(0))) }
+    // The second node forgets what it has confirmed, although it has its disk.
+    scene.nodes[1] = unaware
+    scene.step(1, .connectionClosed(Endpoint(NodeID(0))))
+    scene.ask(1, .include(1, in: .removeWins))
+    scene.hear(0, scene.snapshot(1))
+    #expect(scene.fired == ["knowledge-grows"] + (isCollected ? ["collection-keeps-values"] : []))
+  }
+
+  @Test(
+    "Characters in another order than that of their insertion violate text-keeps-order",
+    arguments: [0, 1] as [UInt64])
+  func misplaced(_ place: UInt64) {
+    var scene = Scene()
+    scene.ask(0, .insert(1, at: 0))
+    var other = scene
+    scene.ask(0, .insert(2, at: 1))
+    other.ask(0, .insert(2, at: place))
+    scene.ask(1, .add(7))
+    scene.hear(1, other.snapshot(0))
+    #expect(scene.fired == (place == 1 ? [] : ["text-keeps-order"]))
   }
 
   @Test("A removal affects only additions that its replica knew")
   func removals() {
     var scene = Scene()
     scene.ask(0, .add(1))
-    scene.hear(1, scene.nodes[0].objects)
+    scene.hear(1, scene.snapshot(0))
     scene.ask(0, .add(1))
     scene.ask(1, .remove(1))
-    scene.hear(0, scene.nodes[1].objects)
+    scene.hear(0, scene.snapshot(1))
     #expect(scene.nodes[0].objects.set.contains(1))
     scene.ask(0, .remove(1))
     #expect(!scene.nodes[0].objects.set.contains(1) && scene.fired == [])
@@ -227,7 +281,7 @@ struct ReplicaCheckerTests {
     var scene = Scene()
     let deaf = scene.nodes[1]
     scene.ask(0, .write(1))
-    scene.hear(1, scene.nodes[0].objects)
+    scene.hear(1, scene.snapshot(0))
     scene.ask(1, .write(2), liar: ignores ? deaf : nil)
     #expect(scene.fired.first == (ignores ? "later-write-wins" : nil))
   }
@@ -238,7 +292,7 @@ struct ReplicaCheckerTests {
     scene.ask(0, .read)
     scene.ask(0, .add(1))
     let begun = scene.now
-    scene.hear(1, scene.nodes[0].objects)
+    scene.hear(1, scene.snapshot(0))
     #expect(scene.checker.spreads.map(\.number) == [2], "a read changes nothing")
     #expect(scene.checker.spreads[0].knownAt == [begun, scene.now])
     scene.restart(0, finding: [])
@@ -253,7 +307,7 @@ struct ReplicaCheckerTests {
     var scene = Scene()
     scene.ask(0, .add(1))
     if isAcknowledged { scene.step(0, .writeCompleted(WriteToken(1))) }
-    if isTold { scene.hear(1, scene.nodes[0].objects) }
+    if isTold { scene.hear(1, scene.snapshot(0)) }
     #expect(scene.checker.lostChanges == 0)
     let expected = isAcknowledged && !isTold ? 1 : 0
     scene.checker.observeCrash(process: 0, at: scene.now)
@@ -268,7 +322,8 @@ struct ReplicaCheckerTests {
   func honest(_ seed: UInt64) {
     let settings = ReplicaSettings(nodes: 4, interval: .milliseconds(20), fanout: 1, deltas: 4)
     var cluster = Cluster(
-      4, checker: ReplicaChecker(nodes: 4), seed: seed, workload: ReplicaSource(), clients: 0..<4
+      4, checker: ReplicaChecker(nodes: 4), seed: seed, workload: ReplicaSource(objects: SharedObject.allCases),
+      clients: 0..<4
     ) { Replica(id: NodeID(UInt32($0)), settings: settings) }
     cluster.run(steps: 3_000)
     #expect(cluster.checker.violations.first == nil)

@@ -5,7 +5,7 @@ import Testing
 /// `$ ./faultline`; a line with only an ellipsis stands for any lines.
 @Suite("README")
 struct ReadmeTests {
-  private static let text = ["README.md", "docs/identity.md"].compactMap {
+  private static let text = ["README.md", "docs/identity.md", "docs/crdt.md", "docs/healing.md"].compactMap {
     try? String(contentsOfFile: "\(Tool.root)/\($0)", encoding: .utf8)
   }.joined()
 
@@ -41,9 +41,9 @@ struct ReadmeTests {
     return found.first == line && matches(expected.dropFirst(), found.dropFirst())
   }
 
-  @Test("Every example in the README and the page on identity prints the documented output", arguments: 0..<8)
+  @Test("Every example in the README and in some other pages prints the documented output", arguments: 0..<10)
   func example(number: Int) throws {
-    #expect(Self.examples.count == 8)
+    #expect(Self.examples.count == 10)
     let (command, lines) = try #require(Self.examples.indices.contains(number) ? Self.examples[number] : nil)
     let yaml = try #require(Self.text.firstMatch(of: /```yaml\n([\s\S]*?)```/)).output.1
     try Tool.within { (folder: String) throws -> Void in

@@ -26,6 +26,7 @@ private struct Audit {
     case .setTimer(let after):
       #expect(after >= .zero)
       timer = now + after
+    case .ask: Issue.record("the rules need no advice")
     case .report(let report): take(report)
     }
   }
@@ -46,7 +47,7 @@ private struct Audit {
       let action = Action(remedy: remedy, subject: subject)
       #expect(running.removeValue(forKey: ticket) == action && ended.insert(ticket).inserted)
       if outcome == .done, remedy.isRevocable { inForce.insert(action) }
-    case .escalated(let id, _), .exhausted(let id): #expect(open[id] != nil)
+    case .escalated(let id, _), .handedOver(let id, _): #expect(open[id] != nil)
     case .checked(_, _, _, let took): #expect(took >= .zero)
     case .observed(let id, let observations):
       #expect(open[id] != nil && !observations.isEmpty)
@@ -142,9 +143,9 @@ private struct Walk {
     let isIll = ill.contains(series)
     switch series.metric {
     case .latency: return (isIll ? 400_000_000 : 5_000_000) + Int64(draws.draw(below: 2_000_000))
-    case .liveness, .validity, .attestation, .trust: return isIll ? 0 : 1
+    case .liveness, .validity, .attestation, .trust, .demand: return isIll ? 0 : 1
     case .service: return isIll ? 500_000 : 990_000
-    case .loss: return isIll ? 300_000 : Int64(draws.draw(below: 10_000))
+    case .loss, .upstream, .nameService, .disk: return isIll ? 300_000 : Int64(draws.draw(below: 10_000))
     case .cpu, .ownCPU, .memory, .queue: return isIll ? 960_000 : Int64(draws.draw(below: 700_000))
     }
   }

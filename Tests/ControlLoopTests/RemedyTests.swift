@@ -62,7 +62,7 @@ struct RemedyTests {
   func byItself() {
     var stage = ill(.with(remedies: []))
     stage.run(for: s(3))
-    #expect(stage.count { if case .exhausted = $0 { true } else { false } } == 1)
+    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
     stage.levels[cpu] = 100_000
     stage.run(for: s(3))
     #expect(stage.closed == [.runaway] && stage.actions.isEmpty)
@@ -171,14 +171,14 @@ struct RemedyTests {
     stage.run(for: s(75))
     #expect(stage.actions == [.restart, .failover, .restart, .failover])
     #expect(escalations(stage) == [1, 2, 3, 4])
-    #expect(stage.count { if case .exhausted = $0 { true } else { false } } == 1)
+    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
     guard case .exhausted(let since) = stage.loop.incidents[0].state else {
       Issue.record("not exhausted: \(stage.loop.incidents)")
       return
     }
     stage.run(for: s(170))
     #expect(stage.actions.count == 6 && stage.tries[4].at == since + s(120))
-    #expect(stage.count { if case .exhausted = $0 { true } else { false } } == 1)
+    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
     #expect(stage.loop.incidents.count == 1)
     stage.levels[cpu] = 100_000
     stage.run(for: s(20))
@@ -230,7 +230,7 @@ struct RemedyTests {
     #expect(stage.actions.count == 3)
     stage.run(for: s(200))
     // Neither incident blocks the other.
-    #expect(stage.count { if case .exhausted = $0 { true } else { false } } == 2)
+    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 2)
   }
 
   @Test("A reroute is not considered failed while another incident may explain the poor service")
@@ -285,28 +285,5 @@ struct RemedyTests {
     var stage = ill(.with(remedies: .failover))
     stage.run(for: s(10))
     #expect(stage.actions == [.failover])
-  }
-
-  @Test("Past results decide the order of remedies only after five tries of each", arguments: [4, 5])
-  func experience(tries: Int64) {
-    var stage = ill()
-    stage.context.experience[.runaway, .restart] = .init(tries: 100, successes: 50, milliseconds: 500_000)
-    stage.context.experience[.runaway, .failover] = .init(tries: tries, successes: tries, milliseconds: 15_000)
-    stage.run(for: s(3))
-    #expect(stage.actions == [tries == 5 ? .failover : .restart])
-  }
-
-  @Test("A remedy's score is its success rate divided by its mean time, counted as at least 0.1 s")
-  func scores() {
-    typealias Record = Experience.Record
-    let slow = Record(tries: 10, successes: 10, milliseconds: 20_000)
-    let fast = Record(tries: 10, successes: 6, milliseconds: 6_000)
-    #expect(fast.isBetter(than: slow) && !slow.isBetter(than: fast))
-    let instant = Record(tries: 10, successes: 9, milliseconds: 9)
-    let brief = Record(tries: 10, successes: 10, milliseconds: 1_000)
-    #expect(brief.isBetter(than: instant) && !instant.isBetter(than: instant))
-    #expect(fast.isBetter(than: Record(tries: 10)) && !Record(tries: 10).isBetter(than: fast))
-    let extreme = Record(tries: .max, successes: .max, milliseconds: .max)
-    #expect(!extreme.isBetter(than: extreme))
   }
 }

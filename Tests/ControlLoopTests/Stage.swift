@@ -47,6 +47,12 @@ struct Stage<P: Planning> {
   var answer: (Remedy, NodeID, _ attempt: Int) -> Answer? = { _, _, _ in .done }
   /// The effect of a completed remedy on the measured values.
   var effect: (inout Stage, Remedy, NodeID) -> Void = { _, _, _ in }
+  var situation = Situation()
+  /// Whether questions arrive.
+  var hasAdvisor = true
+  private var advisor = Advisor()
+  private var draws = Draws(1)
+  private let settings: LoopSettings
   private(set) var timer: Instant?
   private(set) var nextCycle = Instant.zero
   private var answers: [(at: Instant, ticket: Ticket, attempt: Int, outcome: ActionOutcome)] = []
@@ -54,6 +60,7 @@ struct Stage<P: Planning> {
   private var orders = Outbox<Order>()
 
   init(_ settings: LoopSettings = .brisk, id: NodeID = me) {
+    self.settings = settings
     loop = ControlLoop(id: id, settings: Boxed(settings))
     loop.start(at: .zero, &orders)
     carryOut()
@@ -63,11 +70,21 @@ struct Stage<P: Planning> {
 
   mutating func run(for time: Nanoseconds) {
     let end = now + time
-    while let next = [timer, nextCycle, answers.map(\.at).min()].compactMap({ $0 }).min(), next <= end {
+    while let next = [timer, nextCycle, advisor.nextWake, answers.map(\.at).min()].compactMap({ $0 }).min(),
+      next <= end
+    {
       now = max(now, next)
       if let place = answers.firstIndex(where: { $0.at <= now }) {
         let due = answers.remove(at: place)
         complete(due.ticket, due.attempt, due.outcome)
+      } else if let due = advisor.nextWake, due <= now {
+        var draws = draws
+        let answers = advisor.answer(at: now, context.experience, settings) { draws.draw(below: $0) }
+        self.draws = draws
+        for (question, advice) in answers {
+          loop.advised(advice, on: question.incident, question: question.number, at: now, context, &orders)
+        }
+        carryOut()
       } else if let due = timer, due <= now {
         timer = nil
         loop.wake(at: now, context, &orders)
@@ -117,6 +134,10 @@ struct Stage<P: Planning> {
         }
       case .setTimer(let after): timer = now + after
       case .report(.threshold(let metric, let share)): context.experience.thresholds[metric] = share
+      case .ask(let question):
+        var question = question
+        question.situation = situation
+        if hasAdvisor { advisor.take(question, settings, at: now) }
       case .revoke, .abandon, .report: break
       }
     }

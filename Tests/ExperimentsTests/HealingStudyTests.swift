@@ -161,12 +161,14 @@ struct HealingStudyTests {
 
   @Test(
     "An incident counts as open if its fault ended long ago and the incident was never closed",
-    arguments: [nil, .closed(.nodeDown, n(4)), .withdrawn(.nodeDown, n(4)), .lost(.nodeDown, n(4)), .exhausted]
+    arguments: [
+      nil, .closed(.nodeDown, n(4)), .withdrawn(.nodeDown, n(4)), .lost(.nodeDown, n(4)), .handedOver(.exhausted),
+    ]
       as [HealingEvent.Kind?])
   func openIncidents(end: HealingEvent.Kind?) throws {
     let events = [Self.event(30, 1, .diagnosed(.nodeDown, Self.n(4)), incident: 7)]
     let study = try Self.study(events + (end.map { [Self.event(100, 1, $0, incident: 7)] } ?? []))
-    #expect(study.openIncidents == (end == nil || end == .exhausted ? 1 : 0))
+    #expect(study.openIncidents == (end == nil || end == .handedOver(.exhausted) ? 1 : 0))
     let others = [(2, UInt32(7)), (1, 8)].map {
       Self.event(100, $0.0, .closed(.nodeDown, Self.n(4)), incident: $0.1)
     }

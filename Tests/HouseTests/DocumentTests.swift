@@ -5,9 +5,11 @@ import Testing
 struct DocumentTests {
   private static let root = HouseTests.sources.deletingLastPathComponent()
 
-  @Test("All Swift code in the tutorial is part of a test or an example")
-  func swiftCode() throws {
-    let page = try String(contentsOf: Self.root.appendingPathComponent("docs/your-own-nodes.md"), encoding: .utf8)
+  @Test(
+    "All Swift code in the tutorials is part of a test or an example",
+    arguments: [("your-own-nodes", 4), ("replication", 3)])
+  func swiftCode(name: String, least: Int) throws {
+    let page = try String(contentsOf: Self.root.appendingPathComponent("docs/\(name).md"), encoding: .utf8)
     let folders = ["Tests/FaultlineTests", "Examples"].map { Self.root.appendingPathComponent($0) }
     let code = try folders.flatMap { folder in
       try FileManager.default.subpathsOfDirectory(atPath: folder.path)
@@ -17,7 +19,7 @@ struct DocumentTests {
     let blocks = page.replacingOccurrences(of: "/path/to/faultline", with: "../..").components(
       separatedBy: "```swift\n"
     ).dropFirst().map { $0.components(separatedBy: "```")[0] }
-    #expect(blocks.count >= 4)
+    #expect(blocks.count >= least)
     for block in blocks { #expect(code.contains { $0.contains(block) }, "\(block)") }
   }
 

@@ -14,6 +14,7 @@ struct HouseTests {
   /// Floor 2.
   static let world: Set = [
     "Kernel", "Language", "World", "Outcomes", "KeyValue", "Histories", "RaftHosting", "Transcripts", "Scenarios",
+    "Replication",
   ]
   /// Floor 3: one for each folder in `Sources/Programs`.
   static let programs: Set<String> = {
@@ -37,6 +38,7 @@ struct HouseTests {
       "KeyValue": ["Primitives", "Telemetry", "Node"],
       "Histories": ["Primitives"],
       "RaftHosting": ["Primitives", "Language", "Node", "Raft"],
+      "Replication": ["CRDT", "Compression"],
       "Transcripts": ["Primitives", "Raft"],
       "Scenarios": ["Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"],
       // Real processes, which need the machine.

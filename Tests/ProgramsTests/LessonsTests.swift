@@ -150,7 +150,7 @@ struct LessonsTests {
   func noLessons() {
     var pupil = Pupil(0)
     let reports: [Report] = [
-      .contained(Incident.ID(0), .linkLoss, NodeID(1), after: .zero), .exhausted(Incident.ID(0)),
+      .contained(Incident.ID(0), .linkLoss, NodeID(1), after: .zero), .handedOver(Incident.ID(0), .exhausted),
       .began(Ticket(0), .restart, NodeID(0), for: Incident.ID(0)), .changedMode(.critical),
       .ended(Ticket(0), .restart, NodeID(0), .done, for: Incident.ID(0)), .escalated(Incident.ID(0), level: 1),
     ]

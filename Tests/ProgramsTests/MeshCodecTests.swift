@@ -15,6 +15,21 @@ struct MeshCodecTests {
     return pupil.lessons
   }()
 
+  static let further: [MeshPacket.Content] = {
+    var question = Question(
+      asker: NodeID(1), incident: Incident.ID(4), number: 2, cause: .runaway, subject: NodeID(1),
+      remedies: [.restart, .failover])
+    question.situation[.memory] = 900_000
+    let answers: [Advice] = [.act(.scaleUp), .escalate, .wait(.seconds(1)), .pause(.seconds(1), nodes: 3)]
+    let accusation = Membership.Update(NodeID(3), .suspect, incarnation: 2).accused(by: NodeID(0))
+    return answers.map { .advice(.answer($0, incident: Incident.ID(4), question: 2)) } + [
+      .advice(.question(question)), .dependency(.call(1)), .dependency(.result(1)),
+      .dependency(.failed(RequestID(1))),
+      .membership(
+        Membership.Message(.ping, sequence: 7, initiator: NodeID(1), target: NodeID(2), updates: [accusation])),
+    ]
+  }()
+
   static let contents: [MeshPacket.Content] =
     [
       .membership(
@@ -28,7 +43,7 @@ struct MeshCodecTests {
       .answer(RequestID(5)), .refusal(RequestID(.max)),
     ]
     + CodecTests.raft.map { .council($0) } + [.call(isAnswer: false), .call(isAnswer: true)]
-    + Registry.Standing.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
+    + further + Registry.Standing.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
 
   static let messages: [MeshMessage] =
     [

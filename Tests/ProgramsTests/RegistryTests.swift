@@ -126,9 +126,19 @@ struct RegistryTests {
     #expect(refused { bytes in for byte in nodes[1] { bytes[byte] = bytes[byte - 5] } }, "the same twice")
     #expect(
       refused { bytes in for (one, other) in zip(nodes[0], nodes[1]) { bytes.swapAt(one, other) } }, "descending")
-    for standing: UInt8 in [0, 3, 255] { #expect(refused { $0[16] = standing }) }
+    for standing: UInt8 in [0, 4, 255] { #expect(refused { $0[16] = standing }) }
     #expect(!refused { $0[16] = 2 })
     for byte in 8..<12 { #expect(refused { $0[byte] = 0xFF }, "more than there are bytes") }
+  }
+
+  @Test("Spares do not count as nodes that are out of service")
+  func spares() {
+    var registry = Registry(spares: (5..<9).map { NodeID($0) })
+    for node in 0..<3 as Range<UInt32> {
+      let decision = Registry.Decision(NodeID(node), .drained)
+      #expect(registry.admits(decision, nodes: 9) == (node < 2))
+      if node < 2 { registry.apply(decision, version: UInt64(node + 1)) }
+    }
   }
 
   @Test("A decision is five bytes long; other lengths and unknown standings are invalid")
@@ -139,7 +149,7 @@ struct RegistryTests {
       #expect(Registry.Decision(decision.bytes) == decision)
       for length in 0..<5 { #expect(Registry.Decision(Array(decision.bytes.prefix(length))) == nil) }
       #expect(Registry.Decision(decision.bytes + [0]) == nil)
-      #expect(Registry.Decision(decision.bytes.dropLast() + [3]) == nil)
+      #expect(Registry.Decision(decision.bytes.dropLast() + [4]) == nil)
     }
   }
 }

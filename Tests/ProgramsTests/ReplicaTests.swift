@@ -1,16 +1,20 @@
-import CRDT
 import Node
 import Primitives
 import ReplicaProgram
+import Replication
 import Testing
 
 @Suite("A replica of shared objects")
 struct ReplicaTests {
   static func node(_ id: UInt32 = 0, nodes: Int = 4, fanout: Int = 1, deltas: Int = 8) -> Bench<Replica> {
-    Bench(
-      Replica(
-        id: NodeID(id),
-        settings: ReplicaSettings(nodes: nodes, interval: .milliseconds(100), fanout: fanout, deltas: deltas)))
+    var settings = ReplicaSettings(nodes: nodes, interval: .milliseconds(100), fanout: fanout, deltas: deltas)
+    settings.replication.catchUp = .state
+    return Bench(Replica(id: NodeID(id), settings: settings))
+  }
+
+  static func message(_ content: SyncMessage<SharedObjects>.Content, from node: UInt32) -> ReplicaMessage {
+    ReplicaMessage(
+      SyncMessage(from: ReplicaID(NodeID(node)), to: NodeID(1 - node), known: VersionVector(), content))
   }
 
   static func ask(
@@ -28,9 +32,11 @@ struct ReplicaTests {
     }
   }
 
-  static func parcels(_ effects: [Effect<Replica>]) -> [(to: UInt32, parcel: DeltaSync<SharedObjects>.Parcel)] {
+  static func parcels(_ effects: [Effect<Replica>]) -> [(
+    to: UInt32, parcel: DeltaSync<Versioned<SharedObjects>>.Parcel
+  )] {
     sends(effects).compactMap { send in
-      if case .parcel(let parcel) = send.message { (UInt32(send.to), parcel.content) } else { nil }
+      if case .parcel(let parcel) = send.message.content.content { (UInt32(send.to), parcel) } else { nil }
     }
   }
 
@@ -79,11 +85,11 @@ struct ReplicaTests {
     source.start()
     node.start()
     _ = Self.ask(&source, 1, .write(7))
-    let state = source.program.objects
-    let parcel = ReplicaMessage.parcel(ReplicaParcel(.init(incarnation: 0, number: 1, receiver: nil, state: state)))
+    let state = source.program.replicator.snapshot
+    let parcel = Self.message(.parcel(.init(incarnation: 0, number: 1, receiver: nil, state: state)), from: 0)
     let first = node.hear(parcel, from: 0)
     #expect(Self.records(first).count == 1 && node.program.objects.register.value == 7)
-    #expect(sends(first).map(\.message) == [.acknowledgement(number: 1, of: 0, in: 0)])
+    #expect(sends(first).map(\.message.content.content) == [.acknowledgement(number: 1, of: 0)])
     #expect(sends(first).map(\.after) == [WriteToken(1)])
     #expect(Self.records(node.hear(parcel, from: 0)).isEmpty, "nothing new, nothing written")
   }
@@ -92,10 +98,10 @@ struct ReplicaTests {
   func gap() {
     var node = Self.node(1)
     node.start()
-    var elsewhere = SharedObjects()
-    _ = elsewhere.perform(.increment(1), by: ReplicaID(NodeID(0))) { fatalError("a counter has no clock") }
-    let late = DeltaSync<SharedObjects>.Parcel(incarnation: 0, number: 3, receiver: 5, state: elsewhere)
-    #expect(node.hear(.parcel(ReplicaParcel(late)), from: 0).isEmpty)
+    var elsewhere = Versioned<SharedObjects>()
+    elsewhere.state.counter.add(1, by: ReplicaID(NodeID(0)))
+    let late = DeltaSync<Versioned<SharedObjects>>.Parcel(incarnation: 0, number: 3, receiver: 5, state: elsewhere)
+    #expect(node.hear(Self.message(.parcel(late), from: 0), from: 0).isEmpty)
     #expect(node.program.objects == SharedObjects())
   }
 
@@ -106,11 +112,11 @@ struct ReplicaTests {
     _ = Self.ask(&node, 1, .increment(1))
     var told = Self.parcels(node.step(.timerFired(TimerID(0))))
     #expect(told.map(\.parcel.receiver) == [nil])
-    node.hear(.acknowledgement(number: 1, of: 0, in: 0), from: 1)
+    node.hear(Self.message(.acknowledgement(number: 1, of: 0), from: 1), from: 1)
     _ = Self.ask(&node, 2, .add(9))
     told = Self.parcels(node.step(.timerFired(TimerID(0))))
-    #expect(told.map(\.parcel.receiver) == [0] && told[0].parcel.state.counter.value == 0)
-    #expect(told[0].parcel.state.set.elements == [9])
+    #expect(told.map(\.parcel.receiver) == [0] && told[0].parcel.state.state.counter.value == 0)
+    #expect(told[0].parcel.state.state.set.elements == [9])
   }
 
   @Test("A restarted replica has its stored state, a new replica ID and a clock that is not behind")
@@ -118,13 +124,13 @@ struct ReplicaTests {
     var node = Self.node()
     node.start()
     let written = Self.records(Self.ask(&node, 1, .write(3)) + Self.ask(&node, 2, .add(1)))
-    let before = try #require(node.program.objects.latest)
+    let before = try #require(node.program.objects.register.written?.at)
     var next = Self.node()
     _ = next.step(.started(Recovered(files: [ContiguousArray(written)], restarts: 1)))
     #expect(next.program.objects == node.program.objects)
     #expect(next.program.replica != node.program.replica && next.program.replica.node == NodeID(0))
     _ = Self.ask(&next, 3, .write(4))
-    #expect(try #require(next.program.objects.latest) > before)
+    #expect(try #require(next.program.objects.register.written?.at) > before)
   }
 
   @Test("A restarting replica truncates its file at a torn record")
@@ -196,14 +202,17 @@ struct ReplicaTests {
     var node = Self.node()
     node.start()
     for number in UInt64(0)..<20 {
-      let operation = ReplicaSource().request(number: number, choices: Choices(seed: seed))
+      let operation = ReplicaSource(objects: SharedObject.allCases).request(
+        number: number, choices: Choices(seed: seed))
       _ = Self.ask(&node, number, operation)
     }
-    let messages: [ReplicaMessage] =
-      Self.parcels(node.step(.timerFired(TimerID(0)))).map { .parcel(ReplicaParcel($0.parcel)) } + [
-        .parcel(ReplicaParcel(.init(incarnation: 3, number: seed, receiver: 2, state: node.program.objects))),
-        .acknowledgement(number: seed, of: 1, in: 2),
-      ]
+    let contents: [SyncMessage<SharedObjects>.Content] = [
+      .parcel(.init(incarnation: 3, number: seed, receiver: 2, state: node.program.replicator.snapshot)),
+      .acknowledgement(number: seed, of: 1), .digestRequest, .digest([1, 2, 3]),
+    ]
+    let plain =
+      sends(node.step(.timerFired(TimerID(0)))).map(\.message) + contents.map { Self.message($0, from: 1) }
+    let messages = plain + plain.map { ReplicaMessage($0.content, compressed: true) }
     for message in messages {
       var writer = WireWriter()
       message.encode(into: &writer)

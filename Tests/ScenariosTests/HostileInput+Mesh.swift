@@ -28,7 +28,8 @@ extension HostileInput {
     .init(
       "a shape that no mesh has",
       cluster("{nodes: 3, program: mesh, mesh: {topology: star}}"),
-      "4:53: cluster.mesh.topology: found 'star'; expected full, ring, or a map with grid, random or links"),
+      "4:53: cluster.mesh.topology: found 'star'; expected full, ring, or a map with grid, random, tree, small_world, scale_free or links"
+    ),
     .init(
       "a grid with more columns than nodes",
       cluster("{nodes: 3, program: mesh, mesh: {topology: {grid: {columns: 4}}}}"),
@@ -171,7 +172,8 @@ extension HostileInput {
     .init(
       "a threshold of what is not measured",
       healing("{thresholds: {disk: 80%}}"),
-      "4:81: unknown key 'disk' in cluster.mesh.healing.thresholds; expected cpu, memory, queue, loss or latency"),
+      "4:81: unknown key 'disk' in cluster.mesh.healing.thresholds; expected cpu, memory, queue, loss, dependency or latency"
+    ),
     .init(
       "a latency of nothing",
       healing("{thresholds: {latency: 0s}}"),
@@ -183,7 +185,7 @@ extension HostileInput {
     .init(
       "a remedy that there is not",
       healing("{remedies: [restart, reboot]}"),
-      "4:88: cluster.mesh.healing.remedies: found 'reboot'; expected restart, reroute, throttle, failover, quarantine or release"
+      "4:88: cluster.mesh.healing.remedies: found 'reboot'; expected restart, reroute, throttle, failover, quarantine, release, scale_up, scale_down, clear_cache, degrade or reweight"
     ),
     .init(
       "remedies as a word",
@@ -332,7 +334,7 @@ extension HostileInput {
     .init(
       "healing of a kind that there is not",
       crashing("{heals: {kinds: [crsh], within: 2s}}"),
-      "6:27: expect.heals.kinds: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, membership, transfer_leadership, revoke, rotate_root, renew, entry or impersonate; did you mean 'crash'?"
+      "6:27: expect.heals.kinds: found 'crsh'; expected crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, membership, transfer_leadership, leave, revoke, rotate_root, renew, entry or impersonate; did you mean 'crash'?"
     ),
     .init(
       "healing of a kind twice",

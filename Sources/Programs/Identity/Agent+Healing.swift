@@ -76,7 +76,7 @@ extension Agent {
       case .abandon(let ticket): healing?.actions.removeAll { $0.ticket == ticket }
       case .setTimer(let after): effects.append(.setTimer(Self.loopTimer, after: after))
       case .report(let report): if context.telemetry { trace(report, &effects) }
-      case .revoke: break
+      case .revoke, .ask: break
       }
     }
   }
@@ -106,7 +106,7 @@ extension Agent {
   }
 
   private static let causes = Cause.allCases.map { StaticText(keeping: $0.summary) }
-  private static let remedies = Remedy.allCases.map { StaticText(keeping: "\($0)") }
+  private static let remedies = Remedy.allCases.map { StaticText(keeping: $0.word) }
 
   private func trace(_ report: Report, _ effects: inout Effects<Spire>) {
     func span(_ id: Incident.ID, _ subject: NodeID) -> SpanKey {

@@ -14,7 +14,7 @@ package struct Council: Sendable {
   struct QueuedMessage: Sendable {
     let message: CouncilMessage
     let to: NodeID
-    let after: WriteToken?
+    let after: WriteNumber?
   }
 
   private(set) var raft: Raft
@@ -22,17 +22,16 @@ package struct Council: Sendable {
   private let nodes: Int
   private var applied: LogIndex = 0
   /// The registry with all decisions that this member knows to be committed.
-  private(set) var registry = Registry()
+  private(set) var registry: Registry
   /// Messages that wait for a write, in the order in which Raft produced them.
   private var queuedMessages: ContiguousArray<QueuedMessage> = []
-  /// The last completed write.
-  private var written = WriteToken(0)
-  /// The number of Raft's last write, and the number that is reserved for a write of the node itself.
-  private var issued: WriteNumber = 0
-  private var reserved: WriteNumber?
+  /// Raft's last completed write, and those in flight. The node's other writes use tokens too.
+  private var written: WriteNumber = 0
+  private var writing: ContiguousArray<(token: WriteToken, number: WriteNumber)> = []
 
   /// - Parameter members: the council, in ascending order.
-  init(id: NodeID, members: [NodeID], rules: Rules, nodes: Int) {
+  init(id: NodeID, members: [NodeID], rules: Rules, nodes: Int, spares: [NodeID]) {
+    registry = Registry(spares: spares)
     raft = Raft(id: id, members: members, rules: rules)
     self.nodes = nodes
   }
@@ -58,23 +57,11 @@ package struct Council: Sendable {
     host.timerFired(timer, &raft, at: now, &effects)
   }
 
-  /// - Returns: whether the write was the node's own and not Raft's.
-  mutating func writeCompleted(_ token: WriteToken, at now: Instant) -> Bool {
-    written = max(written, token)
-    guard token.rawValue != reserved else { return true }
-    let isLater = reserved.map { token.rawValue > $0 } ?? false
-    raft.writeCompleted(token.rawValue - (isLater ? 1 : 0), at: now, &host.actions)
-    return false
-  }
-
-  /// Reserves a token for a write that is not Raft's. There is one such token in each incarnation.
-  mutating func reserveWrite() -> WriteToken {
-    reserved = reserved ?? issued + 1
-    return WriteToken(reserved ?? 0)
-  }
-
-  private func token(of number: WriteNumber) -> WriteToken {
-    WriteToken(number + (reserved.map { number >= $0 } ?? false ? 1 : 0))
+  mutating func writeCompleted(_ token: WriteToken, at now: Instant) {
+    guard let last = writing.last(where: { $0.token <= token }) else { return }
+    writing.removeAll { $0.token <= token }
+    written = last.number
+    raft.writeCompleted(written, at: now, &host.actions)
   }
 
   /// - Returns: the leader, if it is another member that should be asked instead; otherwise nil.
@@ -94,15 +81,19 @@ package struct Council: Sendable {
 
   /// Carries out Raft's actions.
   ///
+  /// - Parameter writes: the number of the node's syncs so far.
   /// - Returns: the messages that can be sent now. Messages to the same member stay in order.
-  mutating func carryOut(_ context: inout StepContext, _ effects: inout Effects<Mesh>) -> [QueuedMessage] {
+  mutating func carryOut(writes: inout UInt64, _ context: inout StepContext, _ effects: inout Effects<Mesh>)
+    -> [QueuedMessage]
+  {
     while let action = host.next(&raft, &context, &effects, record: { .council($0) }) {
       switch action {
       case .send(let message, let peer, let after):
-        queuedMessages.append(QueuedMessage(message: message, to: peer, after: after.map(token)))
+        queuedMessages.append(QueuedMessage(message: message, to: peer, after: after))
       case .sync(let number):
-        host.sync(token(of: number), &effects)
-        issued = number
+        writes += 1
+        host.sync(WriteToken(writes), &effects)
+        writing.append((WriteToken(writes), number))
       case .commit(let last): apply(upTo: last)
       // The council reads its registry without Raft. It makes few decisions, so it has no snapshots.
       default: break

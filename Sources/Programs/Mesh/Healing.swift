@@ -31,6 +31,15 @@ package struct Healing: Sendable {
   var membersHaveChanged = false
   var registryHasChanged = false
   var orders = Outbox<Order>()
+  /// Answers questions of this node's loop, or of others.
+  var advisor = Advisor()
+  /// What a forecast starts from, and when it was measured.
+  var situation = Situation()
+  var measuredAt = Instant.zero
+  /// When this node, if it is a spare, was last busy or out of service.
+  var neededAt = Instant.zero
+  /// Whether the node was told that it will be stopped.
+  var isLeaving = false
 
   struct Death: Hashable, Sendable {
     let node: NodeID
@@ -64,7 +73,8 @@ package struct Healing: Sendable {
     loop = StandardLoop(id: id, settings: settings.sharedLoop)
     council =
       settings.council.contains(id)
-      ? Council(id: id, members: settings.council, rules: settings.rules, nodes: nodes) : nil
+      ? Council(id: id, members: settings.council, rules: settings.rules, nodes: nodes, spares: settings.spares)
+      : nil
     learning = Learning(id: id, incarnation: 0)
   }
 
@@ -92,6 +102,18 @@ package struct Healing: Sendable {
 
   mutating func complete(_ ticket: Ticket, _ attempt: Int, _ outcome: ActionOutcome, at now: Instant) {
     loop.completed(ticket, attempt: attempt, outcome, at: now, &orders)
+  }
+
+  mutating func advised(
+    _ advice: Advice, on incident: Incident.ID, question: UInt8, at now: Instant, _ context: LoopContext
+  ) {
+    loop.advised(advice, on: incident, question: question, at: now, context, &orders)
+  }
+
+  mutating func take(_ question: Question, at now: Instant) { advisor.take(question, settings.loop, at: now) }
+
+  mutating func answer(at now: Instant, draw: (UInt64) -> UInt64) -> [(question: Question, advice: Advice)] {
+    advisor.answer(at: now, learning.experience, settings.loop, draw: draw)
   }
 
   /// Whether there are members that this node calls to find out whether they are really dead.

@@ -49,13 +49,15 @@ package struct LinkWatch: Sendable {
   private let missedHellos: UInt8
   /// The number of this node's current round, and when each of the last eight rounds began.
   package private(set) var round: UInt32 = 0
-  private var sentAt: InlineArray<8, Instant> = .init(repeating: .zero)
+  private var sentAt = ContiguousArray<Instant>(repeating: .zero, count: 8)
 
   /// - Parameter patience: the number of consecutive rounds that change the state of a link.
   package init(links: Int, missedHellos: UInt8) {
     watches = ContiguousArray(repeating: Watch(), count: links)
     self.missedHellos = missedHellos
   }
+
+  var hasLinks: Bool { !watches.isEmpty }
 
   /// Records that a message arrived over the link.
   package mutating func hear(_ link: Int) { watches[link].heard = true }

@@ -11,6 +11,10 @@ extension Mesh {
   /// How long an action waits for a decision of the council. Three such attempts and the pauses between them fit into
   /// the default time limit of an action in the control loop.
   private static let decisionLimit = Nanoseconds.seconds(8)
+  /// How long a forecast takes a restart to be.
+  private static let usualRestart = Nanoseconds.seconds(5)
+  /// A spare that has used less than this share of its processor, in ppm, for three times `wellFor` is not needed.
+  private static let idleLoad: UInt64 = 500_000
 
   // MARK: Start and timers
 
@@ -20,7 +24,9 @@ extension Mesh {
     let now = context.monotonic
     healing!.learning = Learning(id: id, incarnation: UInt32(truncatingIfNeeded: recovered.restarts))
     let file = recovered[MeshRecord.restartFile]
-    if file.count > 0, case .intact(.restart(let restart)) = file[0] { healing!.lastRestart = restart }
+    (healing!.measuredAt, healing!.neededAt) = (now, now)
+    healing!.situation[.restartTime] = Self.usualRestart.count / 1_000
+    if file.count > 0, case .intact(.restart(let restart)) = file[0] { recall(restart, &context) }
     healing!.council?.start(recovered, at: now)
     if recovered.restarts > 0 {
       serving.throttle()
@@ -33,6 +39,20 @@ extension Mesh {
     scheduleCycle(after: phase, from: now, &effects)
   }
 
+  private mutating func recall(_ restart: MeshRecord.Restart, _ context: inout StepContext) {
+    healing!.lastRestart = restart
+    guard healing!.settings.loop.limit != nil else { return }
+    for moment in restart.earlier + [restart.at] {
+      healing!.loop.remember(.restart, at: context.monotonic - max(context.wall - moment, .zero))
+    }
+  }
+
+  /// Has the council take this node out of service, so that it has neither keys nor routes when it is stopped.
+  mutating func leave(at now: Instant, _ effects: inout Effects<Mesh>) {
+    healing!.isLeaving = true
+    want(Registry.Decision(id, .quarantined), nil, 0, now, &effects)
+  }
+
   mutating func healingTimerFired(
     _ timer: TimerID, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
@@ -43,6 +63,7 @@ extension Mesh {
       // healthy.
       effects.append(.readResources)
     case Self.loopTimer: healing!.wake(at: now, loopContext(at: now))
+    case Self.advisorTimer: answerQuestions(&context, &effects)
     case Self.proposalTimer: pursue(at: now, &effects)
     default: healing!.council?.timerFired(timer, at: now, &effects)
     }
@@ -52,8 +73,8 @@ extension Mesh {
     _ token: WriteToken, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     guard healing != nil else { return }
-    let isOwn = healing!.council?.writeCompleted(token, at: context.monotonic) ?? true
-    if isOwn, healing!.restart?.write == token { effects.append(.exit("restarts to heal")) }
+    healing!.council?.writeCompleted(token, at: context.monotonic)
+    if healing!.restart?.write == token { effects.append(.exit("restarts to heal")) }
   }
 
   /// Carries out what the other parts of the step have requested.
@@ -82,7 +103,9 @@ extension Mesh {
   }
 
   private mutating func carryOutCouncil(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
-    guard let letters = healing!.council?.carryOut(&context, &effects) else { return }
+    var count = writes
+    guard let letters = healing!.council?.carryOut(writes: &count, &context, &effects) else { return }
+    writes = count
     for letter in letters { send(.council(letter.message), to: letter.to, &effects) }
     if let decided = healing!.council?.registry, decided.version > registry.version {
       adopt(decided, from: nil, &effects)
@@ -102,13 +125,14 @@ extension Mesh {
     guard healing != nil else { return }
     let now = context.monotonic
     if trace.isOn { traceReadings(at: now, &effects) }
+    if healing!.settings.loop.policy == .whatIf { measureSituation(reading, at: now) }
     observe(reading, at: now)
     observeLinks(at: now)
+    observeDependencies(at: now, &effects)
     turn(at: now)
     scheduleCycle(after: cycleInterval, from: now, &effects)
     for death in healing!.dead where !death.isReported { send(.call(isAnswer: false), to: death.node, &effects) }
     guard settings.value.hello != nil else { return }
-    let neighbours = settings.value.topology.neighbours(of: id)
     for (link, neighbour) in neighbours.enumerated() where watch.isUp(link) {
       if let parcel = healing!.learning.parcel(for: neighbour) {
         effects.send(.lessons(parcel), to: Endpoint(neighbour))
@@ -136,11 +160,18 @@ extension Mesh {
       at: now, respite: isLong ? .seconds(86_400) : min(Nanoseconds(respite), .seconds(86_400)))
   }
 
-  private func loopContext(at now: Instant) -> LoopContext {
-    LoopContext(
+  func loopContext(at now: Instant) -> LoopContext {
+    var context = LoopContext(
       experience: healing!.learning.experience, isDecider: decides(at: now),
-      isOutOfService: registry[id] != .serving,
+      isOutOfService: registry[id] != .serving && registry[id] != .spare && !healing!.isLeaving,
       outOfService: registry.deviations.isEmpty ? [] : registry.deviations.map(\.node))
+    if !freeSpares.isEmpty { context.possible.insert(RemedySet(.scaleUp)) }
+    if dependencies?.value.cached.isEmpty == false { context.possible.insert(RemedySet(.clearCache)) }
+    return context
+  }
+
+  var freeSpares: [NodeID] {
+    registry.deviations.filter { $0.standing == .spare && members.status(of: $0.node) == .alive }.map(\.node)
   }
 
   private mutating func observe(_ reading: ResourceReading, at now: Instant) {
@@ -154,6 +185,10 @@ extension Mesh {
       observe(.memory, product.high < limit ? limit.dividingFullWidth(product).quotient : 1_000_000)
     }
     observe(.queue, UInt64(serving.jobs.count) * 1_000_000 / UInt64(settings.value.queue))
+    if healing!.settings.spares.contains(id) {
+      if registry[id] != .serving || reading.busy >= Self.idleLoad { healing!.neededAt = now }
+      observe(.demand, now - healing!.neededAt < healing!.settings.loop.wellFor * 3 ? 1 : 0)
+    }
     let figures = serving.takeFigures()
     if let latency = figures.latency { observe(.latency, UInt64(clamping: latency.count)) }
     if let service = figures.service { observe(.service, service) }
@@ -166,7 +201,6 @@ extension Mesh {
 
   private mutating func observeLinks(at now: Instant) {
     guard settings.value.hello != nil else { return }
-    let neighbours = settings.value.topology.neighbours(of: id)
     for (link, neighbour) in neighbours.enumerated() {
       let latency = watch.takeLatency(over: link)
       // Links that are down are handled by routing.
@@ -233,7 +267,7 @@ extension Mesh {
     guard other.version > registry.version else { return }
     registry = other
     healing?.registryHasChanged = true
-    for neighbour in settings.value.topology.neighbours(of: id) where neighbour != teller {
+    for neighbour in neighbours where neighbour != teller {
       effects.send(.registry(registry), to: Endpoint(neighbour))
     }
     if healing != nil { weighLinks(&effects) }
@@ -274,8 +308,9 @@ extension Mesh {
     }
     healing!.wanted.removeAll { $0.due <= now }
     for each in healing!.wanted { pursue(each.decision, &effects) }
-    if healing!.restart != nil { pursue(Registry.Decision(id, .quarantined), &effects) }
-    guard !healing!.wanted.isEmpty || healing!.restart != nil else { return }
+    let departs = healing!.restart != nil || healing!.isLeaving
+    if departs { pursue(Registry.Decision(id, .quarantined), &effects) }
+    guard !healing!.wanted.isEmpty || departs else { return }
     effects.append(.setTimer(Self.proposalTimer, after: Self.proposalInterval))
   }
 
@@ -302,7 +337,7 @@ extension Mesh {
 
   func isSo(_ decision: Registry.Decision) -> Bool {
     switch decision.standing {
-    case .serving, .quarantined: registry[decision.node] == decision.standing
+    case .serving, .quarantined, .spare: registry[decision.node] == decision.standing
     case .drained: registry[decision.node] != .serving
     }
   }

@@ -18,9 +18,11 @@ extension Mesh {
     case .perform(let ticket, let remedy, let subject, let attempt):
       perform(remedy, on: subject, ticket, attempt, &context, &effects)
     case .revoke(.throttle, _): serving.release()
-    case .revoke(_, let neighbour):
+    case .revoke(.reroute, let neighbour):
       healing!.avoided.removeAll { $0 == neighbour }
       weighLinks(&effects)
+    case .revoke(let remedy, let subject): set(remedy, on: subject, to: false)
+    case .ask(let question): ask(question, &context, &effects)
     case .abandon(let ticket):
       healing!.wanted.removeAll { $0.ticket == ticket }
       // The restart can no longer be canceled once its record is being written.
@@ -54,6 +56,24 @@ extension Mesh {
     case .failover: decide(Registry.Decision(subject, .drained), ticket, attempt, now, &effects)
     case .quarantine: decide(Registry.Decision(subject, .quarantined), ticket, attempt, now, &effects)
     case .release: decide(Registry.Decision(subject, .serving), ticket, attempt, now, &effects)
+    case .scaleUp:
+      // Nodes that are overloaded at the same time take different spares.
+      let spares = freeSpares
+      guard !spares.isEmpty else { return healing!.complete(ticket, attempt, .refused, at: now) }
+      decide(Registry.Decision(spares[id.index % spares.count], .serving), ticket, attempt, now, &effects)
+    case .scaleDown: decide(Registry.Decision(id, .spare), ticket, attempt, now, &effects)
+    case .clearCache:
+      clearCache(&effects)
+      isDone(&self)
+    case .degrade, .reweight:
+      let others = dependencies?.value.health.contains {
+        $0.target.metric == .upstream && $0.target.subject != subject && !$0.isAvoided
+      }
+      guard remedy == .degrade || others == true else {
+        return healing!.complete(ticket, attempt, .refused, at: now)
+      }
+      set(remedy, on: subject, to: true)
+      isDone(&self)
     case .renew, .reattest, .revoke: preconditionFailure("a mesh has no such remedy")
     case .restart where subject != id:
       effects.append(.restart(Endpoint(subject)))
@@ -66,6 +86,15 @@ extension Mesh {
       healing!.restart = Healing.Restart(
         ticket: ticket, attempt: attempt, cause: cause, due: now + Self.farewellLimit)
       decide(Registry.Decision(id, .quarantined), nil, attempt, now, &effects)
+    }
+  }
+
+  /// Applies or revokes `degrade` or `reweight`, for each role in which this node depends on the subject.
+  private mutating func set(_ remedy: Remedy, on subject: NodeID, to isInForce: Bool) {
+    for health in dependencies?.value.health ?? [] where health.target.subject == subject {
+      dependencies!.value.change(health.target) {
+        if remedy == .degrade { $0.isSkipped = isInForce } else { $0.isAvoided = isInForce }
+      }
     }
   }
 
@@ -96,9 +125,13 @@ extension Mesh {
     if registry[id] == .quarantined, restart.isLeftSince == nil { healing!.restart?.isLeftSince = now }
     let isLeft = restart.isLeftSince.map { now - $0 >= Self.farewell } ?? false
     guard isLeft && serving.jobs.isEmpty && open.isEmpty || now >= restart.due else { return }
-    let token = healing!.council?.reserveWrite() ?? WriteToken(1)
+    writes += 1
+    let token = WriteToken(writes)
     healing!.restart?.write = token
-    let record = MeshRecord.Restart(at: context.wall, cause: restart.cause.rawValue)
+    var record = MeshRecord.Restart(at: context.wall, cause: restart.cause.rawValue)
+    if let limit = healing!.settings.loop.limit, let last = healing!.lastRestart {
+      record.earlier = (last.earlier + [last.at]).suffix(limit.remedies - 1)
+    }
     effects.append(.replace(MeshRecord.restartFile, with: .restart(record)))
     effects.append(.sync(token, directory: true))
   }

@@ -69,24 +69,36 @@ extension Mesh {
     _ effects: inout Effects<Mesh>
   ) {
     guard settings.value.usesResources else { return tell(source, of: request, .served(by: id), &effects) }
-    guard let work = serving.admit(Serving.Job(request: request, source: source, since: now)) else {
-      return tell(source, of: request, .overloaded, &effects)
+    let job = Dependencies.Job(request: request, operation: operation, source: source)
+    if dependencies == nil { admit(job, at: now, &effects) } else { fetch(for: job, at: now, &effects) }
+  }
+
+  mutating func admit(_ job: Dependencies.Job, at now: Instant, _ effects: inout Effects<Mesh>) {
+    guard let work = serving.admit(Serving.Job(request: job.request, source: job.source, since: now)) else {
+      return tell(job.source, of: job.request, .overloaded, &effects)
     }
-    effects.append(.work(work, Demand(time: operation.work, memory: settings.value.memory)))
+    effects.append(.work(work, Demand(time: job.operation.work, memory: settings.value.memory)))
   }
 
   mutating func finish(_ work: WorkID, at now: Instant, _ effects: inout Effects<Mesh>) {
-    guard let job = serving.finish(work, at: now, timeout: settings.value.timeout) else { return }
+    guard let job = serving.finish(work, at: now, timeout: settings.value.timeout),
+      !log(Dependencies.Job(request: job.request, source: job.source), at: now, &effects)
+    else { return }
     tell(job.source, of: job.request, .served(by: id), &effects)
   }
 
-  private mutating func tell(
+  mutating func tell(
     _ source: NodeID, of request: RequestID, _ outcome: MeshOutcome, _ effects: inout Effects<Mesh>
   ) {
-    if trace.isOn {
-      effects.report(.end(SpanKey(.serve, request.rawValue), outcome == .overloaded ? .error("overloaded") : .ok))
-    }
+    let (content, error): (MeshPacket.Content, StaticText?) =
+      switch outcome {
+      case .overloaded: (.refusal(request), "overloaded")
+      case .dependencyFailed: (.dependency(.failed(request)), "dependency failed")
+      default: (.answer(request), nil)
+      }
+    if trace.isOn { effects.report(.end(SpanKey(.serve, request.rawValue), error.map { .error($0) } ?? .ok)) }
+    if dependencies?.value.degrading.remove(request) != nil, error == nil { dependencies!.value.degraded += 1 }
     if source == id { return settle(request, outcome, &effects) }
-    send(outcome == .overloaded ? .refusal(request) : .answer(request), to: source, &effects)
+    send(content, to: source, &effects)
   }
 }

@@ -28,19 +28,32 @@ public struct Mesh: Program {
   static let loopTimer = TimerID(7)
   // Timers 8 to 10 belong to the council.
   static let proposalTimer = TimerID(11)
+  static let advisorTimer = TimerID(12)
+  static let dependencyTimer = TimerID(13)
 
   public let id: NodeID
   package let settings: Boxed<MeshSettings>
   package internal(set) var members: Membership
   package internal(set) var routes: LinkState
+  let neighbours: Neighbours
   var watch: LinkWatch
+  /// For each link, the arrivals of hellos, and whether their absence has raised a suspicion; empty unless `phi` is set.
+  private var arrivals: ContiguousArray<(detector: PhiAccrual, isSilent: Bool)> = []
   /// Requests that wait for an answer, in the order in which they arrived and will time out.
   var open: [Open] = []
   var serving: Serving
   /// The owners of keys, in the latest version that this node has received.
-  package internal(set) var registry = Registry()
-  /// nil if healing is not configured.
-  package internal(set) var healing: Healing?
+  package internal(set) var registry: Registry
+  /// nil if requests need nothing but the processor.
+  package internal(set) var dependencies: Boxed<Dependencies>?
+  /// The number of syncs that this incarnation has begun.
+  var writes: UInt64 = 0
+  /// Out of line, because it is large and most steps do not need it.
+  private var boxedHealing: Boxed<Healing?>
+  private let heals: Bool
+  /// Whether the last step has involved healing, and whether the next one must, whatever its input is.
+  package private(set) var hasHealed = false
+  private var mustHeal = false
   var trace = MeshTrace()
 
   struct Open: Hashable, Sendable {
@@ -54,10 +67,20 @@ public struct Mesh: Program {
     let topology = settings.value.topology
     members = Membership(id: id, members: topology.nodes, settings: settings.value.membership)
     routes = LinkState(id: id, topology: topology, settings: settings.value.routing)
-    let links = settings.value.hello == nil ? 0 : topology.degree(of: id)
+    neighbours = topology.neighbours(of: id)
+    let links = settings.value.hello == nil ? 0 : neighbours.count
     watch = LinkWatch(links: links, missedHellos: settings.value.missedHellos)
     serving = Serving(capacity: settings.value.queue)
-    healing = settings.value.healing.map { Healing(id: id, settings: $0, nodes: topology.nodes) }
+    registry = Registry(spares: settings.value.healing?.spares ?? [])
+    dependencies = settings.value.dependencies.map { Boxed(Dependencies(id: id, settings: $0)) }
+    boxedHealing = Boxed(settings.value.healing.map { Healing(id: id, settings: $0, nodes: topology.nodes) })
+    heals = settings.value.healing != nil
+  }
+
+  /// nil if healing is not configured.
+  package internal(set) var healing: Healing? {
+    _read { yield boxedHealing.value }
+    _modify { yield &boxedHealing.value }
   }
 
   /// The owner of a key, according to this node's registry.
@@ -66,7 +89,7 @@ public struct Mesh: Program {
   /// Links that are down or lose messages, such as `n4 down, 5 of 64 lost`.
   private var linkWords: String {
     guard settings.value.hello != nil else { return "" }
-    return settings.value.topology.neighbours(of: id).enumerated().compactMap { link, neighbour in
+    return neighbours.enumerated().compactMap { link, neighbour in
       let lost = watch.loss(over: link) * 64 / 1_000_000
       guard lost > 0 || !watch.isUp(link) else { return nil }
       return "\(neighbour.name) \(watch.isUp(link) ? "up" : "down"), \(lost) of 64 lost"
@@ -86,14 +109,18 @@ public struct Mesh: Program {
   }
 
   public mutating func step(_ input: Input<Mesh>, context: inout StepContext, effects: inout Effects<Mesh>) {
-    healing?.beginStep()
+    hasHealed = heals && (mustHeal || !isRoutine(input))
+    if hasHealed { healing!.beginStep() }
     trace.isOn = context.telemetry
     switch input {
     case .started(let recovered): begin(recovered, &context, &effects)
     case .message(let message, let sender): receive(message, from: sender.host, &context, &effects)
-    case .timerFired(Self.helloTimer): endRound(context.monotonic, &effects)
+    case .timerFired(Self.helloTimer):
+      endRound(context.monotonic, &effects)
+      if let phi = settings.value.phi { suspectSilent(above: Double(phi) / 1_000, &context, &effects) }
     case .timerFired(Self.routingTimer): steer(&effects) { $0.timerFired(&$1) }
     case .timerFired(Self.requestTimer): giveUp(at: context.monotonic, &effects)
+    case .timerFired(Self.dependencyTimer): callsTimedOut(at: context.monotonic, &effects)
     case .timerFired(let timer):
       if timer.rawValue >= Self.cycleTimer.rawValue {
         healingTimerFired(timer, &context, &effects)
@@ -104,14 +131,26 @@ public struct Mesh: Program {
     case .request(let request, let operation): ask(request, operation, at: context.monotonic, &effects)
     case .workDone(let work): finish(work, at: context.monotonic, &effects)
     case .resources(let reading): cycle(reading, &context, &effects)
-    case .admin: break
-    case .writeCompleted(let token): writeCompleted(token, &context, &effects)
+    case .admin: if healing != nil { leave(at: context.monotonic, &effects) }
+    case .writeCompleted(let token):
+      logWasWritten(token, at: context.monotonic, &effects)
+      writeCompleted(token, &context, &effects)
     case .writeFailed: effects.append(.exit("write failed"))
     case .connectionClosed, .undelivered: break
     }
-    guard healing != nil else { return }
+    guard hasHealed else { return }
     endStep(&context, &effects)
+    mustHeal = healing!.restart != nil || !healing!.reports.isEmpty
     if trace.isOn { traceLoop(after: input, at: context.monotonic, &effects) }
+  }
+
+  /// Whether the input is a hello or a packet to forward. They are nearly all inputs of a large mesh, and do not concern healing.
+  private func isRoutine(_ input: borrowing Input<Mesh>) -> Bool {
+    switch input {
+    case .message(.hello, _): true
+    case .message(.packet(let packet), _): packet.destination != id
+    default: false
+    }
   }
 
   // MARK: Start
@@ -124,6 +163,12 @@ public struct Mesh: Program {
     probe(&context, &effects) { $0.start(at: now, &$1, &$2) }
     if healing != nil { beginHealing(recovered, &context, &effects) }
     guard let hello = settings.value.hello else { return }
+    if settings.value.phi != nil {
+      // A neighbor's first hello may take two rounds: one until it starts, and one for its phase.
+      arrivals = ContiguousArray(
+        repeating: (PhiAccrual(interval: hello, at: now + hello), false),
+        count: neighbours.count)
+    }
     // The first round starts at a random time, so that different nodes do not send their hellos at the same time.
     let phase = context.choose(.meshPhase, slot: 1, from: .uniform(Nanoseconds(1), hello + Nanoseconds(1)))
     effects.append(.setTimer(Self.helloTimer, after: phase))
@@ -133,7 +178,7 @@ public struct Mesh: Program {
 
   private mutating func endRound(_ now: Instant, _ effects: inout Effects<Mesh>) {
     guard let hello = settings.value.hello else { return }
-    let neighbours = settings.value.topology.neighbours(of: id)
+    let neighbours = neighbours
     var changes: [LinkChange] = []
     watch.endRound(at: now) { link, isUp in changes.append(isUp ? .up(neighbours[link]) : .down(neighbours[link])) }
     if !changes.isEmpty { steer(&effects) { $0.linksChanged(changes, &$1) } }
@@ -143,14 +188,32 @@ public struct Mesh: Program {
     effects.append(.setTimer(Self.helloTimer, after: hello))
   }
 
+  /// Suspects each neighbor once whose hellos are overdue.
+  private mutating func suspectSilent(
+    above phi: Double, _ context: inout StepContext, _ effects: inout Effects<Mesh>
+  ) {
+    let now = context.monotonic
+    for (link, neighbour) in neighbours.enumerated()
+    where !arrivals[link].isSilent && arrivals[link].detector.phi(at: now) > phi {
+      arrivals[link].isSilent = true
+      probe(&context, &effects) { members, _, actions in members.suspect(neighbour, at: now, &actions) }
+    }
+  }
+
   // MARK: Messages
 
   private mutating func receive(
     _ message: MeshMessage, from sender: NodeID, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
-    if settings.value.hello != nil, let link = settings.value.topology.neighbours(of: id).position(of: sender) {
+    if watch.hasLinks, let link = neighbours.position(of: sender) {
       watch.hear(link)
-      if case .hello(let hello) = message { watch.hear(hello, over: link, at: context.monotonic) }
+      if case .hello(let hello) = message {
+        watch.hear(hello, over: link, at: context.monotonic)
+        if !arrivals.isEmpty {
+          let wasSilent = exchange(&arrivals[link].isSilent, with: false)
+          arrivals[link].detector.hear(at: context.monotonic, learns: !wasSilent)
+        }
+      }
     }
     switch message {
     case .hello(let hello):
@@ -182,6 +245,8 @@ public struct Mesh: Program {
     case .call(isAnswer: false): send(.call(isAnswer: true), to: packet.source, &effects)
     case .call(isAnswer: true): healing?.hear(from: packet.source, at: context.monotonic)
     case .proposal(let decision): propose(decision, from: packet.source, &effects)
+    case .advice(let message): receive(message, from: packet.source, &context, &effects)
+    case .dependency(let message): receive(message, from: packet.source, at: context.monotonic, &effects)
     }
   }
 }

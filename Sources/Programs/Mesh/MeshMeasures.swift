@@ -26,6 +26,22 @@ extension Scenario.Measure {
     "Incidents that were still open at the end, a minute or more after their cause was gone.")
   package static let lessonsMissing = Scenario.Measure(
     "lessons_missing", .count, "Live nodes that did not know every lesson at the end.")
+  package static let falseDeathsAtHealthy = Scenario.Measure(
+    "false_deaths_at_healthy", .count, "Those of `false_deaths` whose observer no fault had affected within 30 s.")
+  package static let remedies = Scenario.Measure(
+    "remedies", .count, "Healing actions against faults, which leaves out `release` and `scale_down`.")
+  package static let remediesPerIncident = Scenario.Measure(
+    "remedies_per_incident", .count, "For each diagnosed fault, the number of these actions.")
+  package static let repeatedRemedies = Scenario.Measure(
+    "repeated_remedies", .count,
+    "Those of these actions that had been applied to the same node at any earlier time.")
+  package static let handOvers = Scenario.Measure(
+    "hand_overs", .count, "Incidents that were handed over to an operator.")
+  package static let handOverTime = Scenario.Measure(
+    "hand_over_time", .duration, "The time from the beginning of a fault until an operator was first told of it.")
+  package static let degradedAnswers = Scenario.Measure(
+    "degraded_answers", .count,
+    "Requests that were answered without their upstream data, or without a durable record. They count as served.")
   package static let healingMessages = Scenario.Measure(
     "healing_messages", .count, "Messages that were sent for healing.")
   package static let healingBytes = Scenario.Measure(

@@ -22,7 +22,7 @@ public enum MeshMessage: WireMessage, Hashable {
 
   public static let kinds: [StaticString] =
     ["Hello"] + Routing.Message.kinds + Membership.Message.kinds
-    + ["Ask", "Answer", "Refusal", "Council", "Proposal", "Call", "Registry", "Lessons", "Learned"]
+    + ["Ask", "Answer", "Refusal", "Council", "Proposal", "Call", "Registry", "Lessons", "Learned", "Dependency"]
 
   public var kind: UInt8 {
     switch self {
@@ -36,7 +36,8 @@ public enum MeshMessage: WireMessage, Hashable {
       case .refusal: 8
       case .council: 9
       case .proposal: 10
-      case .call: 11
+      case .call, .advice: 11
+      case .dependency: 15
       }
     case .registry: 12
     case .lessons: 13
@@ -45,7 +46,7 @@ public enum MeshMessage: WireMessage, Hashable {
   }
 
   /// Whether the message is used only for healing.
-  public var isOfHealing: Bool { kind >= 9 }
+  public var isOfHealing: Bool { (9...14).contains(kind) }
 
   public var wireSize: Int {
     switch self {
@@ -91,7 +92,8 @@ public enum MeshMessage: WireMessage, Hashable {
           missed: try reader.byte(),
           registry: try reader.word64()))
     case let kind where kind <= 2: message = .routing(try Routing.Message.decode(kind: kind - 1, from: &reader))
-    case let kind where kind <= 11: message = .packet(try MeshPacket.decode(kind: kind, from: &reader))
+    case let kind where kind <= 11 || kind == 15:
+      message = .packet(try MeshPacket.decode(kind: kind, from: &reader))
     case 12: message = .registry(try Registry.decode(from: &reader))
     case 13:
       let isWhole = try reader.flag()
@@ -130,11 +132,12 @@ public enum MeshMessage: WireMessage, Hashable {
   }
 }
 
-/// A record on the disk of a node: its state as a member of the council, or the reason for a restart that it chose
-/// itself. A restarted node learns everything else from the others.
+/// A record on the disk of a node: its state as a member of the council, the reason for a restart that it chose
+/// itself, or its log of requests. A restarted node learns everything else from the others.
 public enum MeshRecord: StoredRecord, Hashable {
   case council(RaftRecord)
   case restart(Restart)
+  case requests(upTo: UInt64)
 
   /// A restart that the node chose itself, recorded for its next incarnation.
   public struct Restart: Hashable, Sendable {
@@ -142,22 +145,29 @@ public enum MeshRecord: StoredRecord, Hashable {
     public let at: Instant
     /// The number of the cause that led to the restart.
     public let cause: UInt8
+    /// The earlier restarts that still count for the `RemedyLimit`.
+    public var earlier: [Instant] = []
   }
 
-  /// The file of the `restart` record.
+  /// The file of the `restart` record, which is followed by the log of requests.
   static let restartFile = FileID(4)
 
   public var storedSize: Int {
     switch self {
     case .council(let record): record.storedSize
-    case .restart: 9
+    case .restart(let restart): 9 + 8 * restart.earlier.count
+    case .requests: 8
     }
   }
 
   public func fold(into digest: inout Digest) {
     switch self {
     case .council(let record): record.fold(into: &digest)
-    case .restart(let restart): digest.fold(UInt64(bitPattern: restart.at.nanoseconds), UInt64(restart.cause))
+    case .restart(let restart):
+      for moment in [restart.at] + restart.earlier {
+        digest.fold(UInt64(bitPattern: moment.nanoseconds), UInt64(restart.cause))
+      }
+    case .requests(let number): digest.fold(number)
     }
   }
 }

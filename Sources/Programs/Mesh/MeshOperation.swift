@@ -28,11 +28,13 @@ public enum MeshOutcome: RecordedOutcome, Hashable {
   case silent
   /// The owner is overloaded.
   case overloaded
+  /// An upstream node, the name service or the owner's disk has not answered in time.
+  case dependencyFailed
 
   public var kind: OutcomeKind {
     switch self {
     case .served: .ok
-    case .unreachable, .overloaded: .fail
+    case .unreachable, .overloaded, .dependencyFailed: .fail
     case .silent: .info
     }
   }
@@ -43,6 +45,7 @@ public enum MeshOutcome: RecordedOutcome, Hashable {
     case .unreachable: [("error", .text("unreachable"))]
     case .silent: [("error", .text("timeout"))]
     case .overloaded: [("error", .text("overloaded"))]
+    case .dependencyFailed: [("error", .text("dependency failed"))]
     }
   }
 
@@ -52,6 +55,7 @@ public enum MeshOutcome: RecordedOutcome, Hashable {
     case .unreachable: digest.fold(1)
     case .silent: digest.fold(2)
     case .overloaded: digest.fold(3)
+    case .dependencyFailed: digest.fold(4)
     }
   }
 }
@@ -82,5 +86,6 @@ extension Purpose {
   static let meshKey = Purpose(73, "mesh-key")
   static let meshWork = Purpose(77, "mesh-work")
   static let meshProbe = Purpose(74, "mesh-probe")
+  static let meshExploration = Purpose(78, "mesh-exploration")
   static let meshPhase = Purpose(75, "mesh-phase")
 }

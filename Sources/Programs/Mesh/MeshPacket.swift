@@ -19,6 +19,9 @@ public struct MeshPacket: Hashable, Sendable {
     case proposal(Registry.Decision)
     /// Asks a node that is considered dead whether it is alive, or answers this question.
     case call(isAnswer: Bool)
+    /// It has the same kind as `call`, because a program has at most 16.
+    indirect case advice(AdviceMessage)
+    case dependency(DependencyMessage)
   }
 
   public let source: NodeID
@@ -42,6 +45,8 @@ public struct MeshPacket: Hashable, Sendable {
     case .council(let message): 13 + message.wireSize()
     case .proposal: 12 + Registry.Decision.wireSize
     case .call: 13
+    case .advice(let message): 13 + message.bytes.count
+    case .dependency: 21
     }
   }
 
@@ -61,6 +66,10 @@ public struct MeshPacket: Hashable, Sendable {
       message.encode(into: &writer)
     case .proposal(let decision): decision.encode(into: &writer)
     case .call(let isAnswer): writer.write(UInt8(isAnswer ? 1 : 0))
+    case .advice(let message): for byte in [2] + message.bytes { writer.write(byte) }
+    case .dependency(let message):
+      writer.write(message.words.kind)
+      writer.write(message.words.number)
     }
   }
 
@@ -78,7 +87,14 @@ public struct MeshPacket: Hashable, Sendable {
     case 8: content = .refusal(RequestID(try reader.word64()))
     case 9: content = .council(try CouncilMessage.decode(kind: try reader.byte(), from: &reader))
     case 10: content = .proposal(try Registry.Decision.decode(from: &reader))
-    case 11: content = .call(isAnswer: try reader.flag())
+    case 11:
+      let form = try reader.byte()
+      guard form <= 2 else { throw WireError(position: reader.position - 1, expected: "0, 1 or 2") }
+      content = form == 2 ? .advice(try .decode(of: source, from: &reader)) : .call(isAnswer: form == 1)
+    case 15:
+      let (form, number) = (try reader.byte(), try reader.word64())
+      guard form <= 2 else { throw WireError(position: reader.position - 9, expected: "0, 1 or 2") }
+      content = .dependency(form == 0 ? .call(number) : form == 1 ? .result(number) : .failed(RequestID(number)))
     default: content = .membership(try Membership.Message.decode(kind: kind - 3, from: &reader))
     }
     return MeshPacket(from: source, to: destination, hops: hops, content)
@@ -106,6 +122,8 @@ public struct MeshPacket: Hashable, Sendable {
     case .council(let message): message.fold(into: &digest)
     case .proposal(let decision): digest.fold(UInt64(decision.node.rawValue), UInt64(decision.standing.rawValue))
     case .call(let isAnswer): digest.fold(isAnswer ? 1 : 0)
+    case .advice(let message): digest.fold(bytes: message.bytes)
+    case .dependency(let message): digest.fold(UInt64(message.words.kind), message.words.number)
     }
   }
 
@@ -118,6 +136,10 @@ public struct MeshPacket: Hashable, Sendable {
     case .council(let message): return "\(way), \(message.summary)"
     case .proposal(let decision): return "\(way), \(decision.node.name) \(decision.standing)"
     case .call(let isAnswer): return "\(way), \(isAnswer ? "here" : "are you there")"
+    case .advice(let message): return "\(way), \(message.summary)"
+    case .dependency(let message):
+      return
+        "\(way), \(["call", "result of call", "failure of request"][Int(message.words.kind)]) \(message.words.number)"
     }
   }
 }

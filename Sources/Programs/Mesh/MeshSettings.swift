@@ -20,6 +20,8 @@ public struct MeshSettings: Hashable, Sendable {
   public internal(set) var missedHellos: UInt8
   public internal(set) var membership: Membership.Settings
   public internal(set) var routing: RoutingSettings
+  /// The φ, in thousandths, above which a silent neighbor is suspected; nil if failed probes raise the suspicions.
+  package var phi: UInt64?
   /// The rate of requests for random keys over all nodes, in thousandths of a request per second; nil for none.
   package var requests: UInt64?
   /// The processor time of a request, and the memory in bytes that it holds meanwhile. If `work` is nil, requests need
@@ -30,6 +32,8 @@ public struct MeshSettings: Hashable, Sendable {
   public var queue = 64
   /// How long a request waits for its answer.
   public internal(set) var timeout: Nanoseconds
+  /// nil if requests need nothing but the processor.
+  package var dependencies: DependencySettings?
   /// nil if the nodes do not repair faults.
   public var healing: HealingSettings?
 
@@ -62,6 +66,10 @@ public struct MeshSettings: Hashable, Sendable {
 public struct HealingSettings: Hashable, Sendable {
   /// The nodes that decide for the whole mesh, ascending.
   package var council: [NodeID]
+  /// The nodes that begin out of service, ascending.
+  package var spares: [NodeID] = []
+  /// A region is this many nodes with consecutive numbers.
+  package var regionSize = 10
   public internal(set) var rules: Rules
   /// Boxed, because all nodes share it.
   private(set) var sharedLoop: Boxed<LoopSettings>
@@ -85,8 +93,10 @@ extension MeshSettings: ProgramSettings {
   package static let heals = true
   package static let measures: [Scenario.Measure] = [
     .spreadTime, .detectionTime, .falseDeaths, .diagnosisTime, .healTime, .healRate, .falseAlarms, .wrongActions,
-    .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes,
+    .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsAtHealthy, .remedies,
+    .remediesPerIncident, .repeatedRemedies, .handOvers, .handOverTime, .degradedAnswers,
   ]
+  package static let faults: [any Fault.Type] = [Leave.self]
 
   package var usesResources: Bool { work != nil }
 
@@ -107,7 +117,7 @@ extension MeshSettings: ProgramSettings {
   }
 
   /// Returns the mesh without one of its nodes; the numbers of later nodes decrease by one. Returns nil if the
-  /// council would be empty, or if the shape is not possible with the remaining nodes.
+  /// council would be empty, if others depend on the node, or if the shape is not possible with the remaining nodes.
   package func without(node: Int) -> MeshSettings? {
     func moved(_ end: NodeID) -> NodeID { end.index > node ? NodeID(end.rawValue - 1) : end }
     var smaller = self
@@ -116,6 +126,13 @@ extension MeshSettings: ProgramSettings {
       smaller.shape = .listed(kept.map { Edge(moved($0.first), moved($0.second), cost: $0.cost) })
     }
     smaller.healing?.council = healing?.council.filter { $0.index != node }.map(moved) ?? []
+    smaller.healing?.spares = healing?.spares.filter { $0.index != node }.map(moved) ?? []
+    smaller.dependencies?.upstream = dependencies?.upstream.map(moved) ?? []
+    smaller.dependencies?.nameService = dependencies?.nameService.map(moved)
+    if let dependencies, (dependencies.upstream + [dependencies.nameService]).contains(NodeID(UInt32(node))) {
+      return nil
+    }
+    if (smaller.healing?.spares.count ?? 0) * 2 >= topology.nodes - 1 { return nil }
     if smaller.healing?.council.isEmpty == true { return nil }
     guard let topology = try? Topology(nodes: topology.nodes - 1, shape: smaller.shape) else { return nil }
     smaller.topology = topology

@@ -103,7 +103,7 @@ extension Mesh {
       effects.report(.annotate(id.span, "mape_k.cause", .text(cause.label)))
       effects.report(.annotate(id.span, "mape_k.subject", .host(subject)))
       effects.report(.link(id.span, to: .key(span(.analyze))))
-      guard cause != .recovered else { return }
+      guard cause.isFault else { return }
       effects.report(
         .add(SeriesKey(.mapekAnomalies, cause.label, healing!.loop.mode == .critical ? "critical" : "warning")))
     case .began(let ticket, let remedy, let subject, let id):
@@ -128,7 +128,7 @@ extension Mesh {
       effects.report(.end(id.span, .ok))
       traceRecovery(from: id, cause, after: time, &effects)
     case .withdrawn(let id, _, _): effects.report(.end(id.span, .unset))
-    case .exhausted(let id): effects.report(.annotate(id.span, "mape_k.exhausted", .flag(true)))
+    case .handedOver(let id, _): effects.report(.annotate(id.span, "mape_k.handed_over", .flag(true)))
     case .observed, .checked, .escalated, .changedMode, .threshold: break
     }
   }
@@ -137,7 +137,7 @@ extension Mesh {
   private mutating func traceRecovery(
     from id: Incident.ID, _ cause: Cause, after time: Nanoseconds, _ effects: inout Effects<Mesh>
   ) {
-    guard cause != .recovered, trace.recovered.insert(id).inserted else { return }
+    guard cause.isFault, trace.recovered.insert(id).inserted else { return }
     effects.report(.observe(SeriesKey(.timeToRecover, cause.label), time, exemplar: id.span))
   }
 }
@@ -162,6 +162,11 @@ extension Remedy {
     case .failover: (.failover, "failover")
     case .quarantine: (.quarantine, "quarantine")
     case .release: (.release, "release")
+    case .scaleUp: (.scaleUp, "scale_up")
+    case .scaleDown: (.scaleDown, "scale_down")
+    case .clearCache: (.clearCache, "clear_cache")
+    case .degrade: (.degrade, "degrade")
+    case .reweight: (.reweight, "reweight")
     case .renew, .reattest, .revoke: preconditionFailure("a mesh has no such remedy")
     }
   }
@@ -178,6 +183,10 @@ extension Series {
     case .loss: "mape_k.loss_ppm"
     case .liveness: "mape_k.liveness"
     case .service: "mape_k.service_ppm"
+    case .upstream: "mape_k.upstream_failures_ppm"
+    case .nameService: "mape_k.name_service_failures_ppm"
+    case .disk: "mape_k.disk_failures_ppm"
+    case .demand: "mape_k.demand"
     case .validity, .attestation, .trust: preconditionFailure("a mesh has no such metric")
     }
   }

@@ -10,6 +10,8 @@ public struct Registry: Hashable, Sendable {
     case drained
     /// Other nodes own its keys, and routes avoid the node if there is an alternative.
     case quarantined
+    /// It is healthy, and owns no keys until more capacity is needed.
+    case spare
   }
 
   public struct Deviation: Hashable, Sendable {
@@ -33,19 +35,23 @@ public struct Registry: Hashable, Sendable {
   /// All nodes that are out of service, ascending.
   public private(set) var deviations: ContiguousArray<Deviation> = []
 
-  public init() {}
+  /// - Parameter spares: in ascending order.
+  public init(spares: [NodeID] = []) {
+    deviations = ContiguousArray(spares.map { Deviation(node: $0, standing: .spare) })
+  }
 
   public subscript(node: NodeID) -> Standing {
     let place = place(of: node)
     return holds(node, at: place) ? deviations[place].standing : .serving
   }
 
-  /// Whether the decision would change anything and is allowed. More than half of the nodes must stay in service,
+  /// Whether the decision would change anything and is allowed. Apart from spares, more than half of the nodes must stay in service,
   /// because fewer could not handle the load.
   package func admits(_ decision: Decision, nodes: Int) -> Bool {
     let standing = self[decision.node]
     guard decision.node.index < nodes, standing != decision.standing else { return false }
-    return standing != .serving || (deviations.count + 1) * 2 < nodes
+    let unfit = deviations.count { $0.standing != .spare } + (decision.standing == .spare ? 0 : 1)
+    return standing != .serving || nodes - deviations.count - 1 > unfit
   }
 
   /// - Precondition: `admits` returns true for this decision.
@@ -78,7 +84,7 @@ public struct Registry: Hashable, Sendable {
       let other = Self.deal(hash, nodes)
       if self[other] == .serving { return other }
     }
-    // If half of the nodes are in service, one in 2⁶⁴ keys gets here.
+    // If a quarter of the nodes are in service, one in 10⁸ keys gets here.
     return (0..<nodes).lazy.map { NodeID(UInt32($0)) }.first { self[$0] == .serving } ?? home
   }
 
@@ -119,7 +125,7 @@ extension Registry {
       }
       last = node
       guard let standing = Standing(rawValue: try reader.byte()), standing != .serving else {
-        throw WireError(position: position + 4, expected: "1 or 2")
+        throw WireError(position: position + 4, expected: "1, 2 or 3")
       }
       registry.deviations.append(Deviation(node: node, standing: standing))
     }
@@ -134,9 +140,7 @@ extension Registry {
   }
 
   package var summary: String {
-    let names = deviations.map {
-      "\($0.node.name) \($0.standing == .drained ? "drained" : "quarantined")"
-    }
+    let names = deviations.map { "\($0.node.name) \($0.standing)" }
     return "version \(version): " + (names.isEmpty ? "all serve" : names.joined(separator: ", "))
   }
 }
@@ -150,7 +154,7 @@ extension Registry.Decision {
   }
 
   package static func decode(from reader: inout WireReader) throws(WireError) -> Registry.Decision {
-    Registry.Decision(NodeID(try reader.word32()), try reader.value(expected: "0, 1 or 2"))
+    Registry.Decision(NodeID(try reader.word32()), try reader.value(expected: "0, 1, 2 or 3"))
   }
 
   package var bytes: [UInt8] {

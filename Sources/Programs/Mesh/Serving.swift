@@ -64,13 +64,18 @@ package struct Serving: Sendable {
     return job
   }
 
+  /// A request has failed because of a dependency, before it was admitted or after its work.
+  mutating func noteFailure(wasServed: Bool) {
+    if wasServed { late += 1 } else { refused += 1 }
+  }
+
   /// Returns the statistics since the last call: the mean time of a request, and the share of requests that were served
   /// in time, in millionths. Each is nil if there were no such requests.
   package mutating func takeFigures() -> (latency: Nanoseconds?, service: UInt64?) {
     defer { (served, late, refused, time) = (0, 0, 0, .zero) }
     let asked = served + refused
     return (
-      served > 0 ? time / Int64(served) : nil, asked > 0 ? (served - late) * 1_000_000 / asked : nil
+      served > 0 ? time / Int64(served) : nil, asked > 0 ? (served - min(late, served)) * 1_000_000 / asked : nil
     )
   }
 }

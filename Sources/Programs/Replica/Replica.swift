@@ -1,6 +1,6 @@
-import CRDT
 import Node
 import Primitives
+import Replication
 import Telemetry
 
 /// The program `crdt`: replicas of a few shared objects. Each replica changes them independently, and gossip
@@ -19,9 +19,7 @@ public struct Replica: Program {
 
   public let id: NodeID
   let settings: ReplicaSettings
-  package private(set) var objects = SharedObjects()
-  private var clock = HybridClock()
-  private var sync: DeltaSync<SharedObjects>
+  package private(set) var replicator: Replicator<SharedObjects>
   private var records = 0
   private var writes: UInt64 = 0
   /// The last completed write; equal to `writes` if none is in flight.
@@ -35,16 +33,23 @@ public struct Replica: Program {
   public init(id: NodeID, settings: ReplicaSettings) {
     self.id = id
     self.settings = settings
-    sync = DeltaSync(incarnation: 0, capacity: settings.deltas)
+    replicator = Replicator(ReplicaID(id), members: [id])
   }
 
   /// The identity under which this node makes changes. It is different in each incarnation. An earlier one may have
   /// lost changes that no other replica has received, and their numbers must not be used again.
-  package var replica: ReplicaID { ReplicaID(id, incarnation: sync.incarnation) }
+  package var replica: ReplicaID { replicator.id }
+  package var objects: SharedObjects { replicator.state }
+  package var known: VersionVector { replicator.snapshot.known }
+  var changes: UInt64 { known.entries.reduce(0) { $0 + $1.count } }
 
   public var details: [(name: StaticText, value: Detail)] {
-    let known = objects.known.entries.reduce(0) { $0 + $1.count }
-    return [("changes", .number(UInt64(known)))] + objects.details
+    [("changes", .number(changes))] + objects.details(of: settings.objects)
+      + (settings.collects
+        ? [
+          ("tombstones", .number(UInt64(objects.tombstones))),
+          ("unconfirmed", .text(replicator.unconfirmed.map(\.name).joined(separator: " "))),
+        ] : [])
   }
 
   public mutating func step(_ input: Input<Replica>, context: inout StepContext, effects: inout Effects<Replica>) {
@@ -54,14 +59,9 @@ public struct Replica: Program {
       begin(recovered, &effects)
       rest(&context, &effects)
     case .request(let request, let operation): perform(operation, request, &context, &effects)
-    case .message(.parcel(let parcel), let sender): learn(parcel.content, from: sender, &effects)
-    case .message(.acknowledgement(let number, let incarnation, let own), let sender):
-      sync.observe(sender.host, in: own)
-      sync.acknowledge(number, of: incarnation, by: sender.host, in: own)
-      if incarnation == sync.incarnation {
-        trace?.acknowledged(number, by: sender.host, at: context.monotonic, &effects)
-      }
+    case .message(let message, let sender): receive(message.content, from: sender, at: context.monotonic, &effects)
     case .timerFired:
+      if settings.collects, let delta = replicator.collect(at: context.monotonic) { store(delta, &effects) }
       tell(&context, &effects)
       rest(&context, &effects)
     case .writeCompleted(let token):
@@ -77,13 +77,14 @@ public struct Replica: Program {
   }
 
   private mutating func begin(_ recovered: Recovered<ReplicaRecord>, _ effects: inout Effects<Replica>) {
-    sync = DeltaSync(incarnation: UInt32(truncatingIfNeeded: recovered.restarts), capacity: settings.deltas)
     // An unreadable change leaves a gap. The changes that were stored after it are useless without it.
     let file = recovered[Self.changesFile]
     let prefix = file.prefix
     records = prefix.count
-    for record in prefix { objects.merge(record.objects) }
-    if let latest = objects.latest { clock.receive(latest) }
+    replicator = Replicator(
+      ReplicaID(id, incarnation: UInt32(truncatingIfNeeded: recovered.restarts)),
+      members: (0..<settings.nodes).map { NodeID(UInt32($0)) }, settings: settings.replication,
+      stored: prefix.map(\.content))
     guard file.count > records else { return }
     effects.append(.truncate(Self.changesFile, keeping: records))
     writes += 1
@@ -94,12 +95,9 @@ public struct Replica: Program {
     _ operation: ReplicaOperation, _ request: RequestID, _ context: inout StepContext,
     _ effects: inout Effects<Replica>
   ) {
-    var clock = self.clock
-    let replica = self.replica
-    // The clock is read only if the operation needs a timestamp.
-    let delta = objects.perform(operation, by: replica) { clock.tick(context.wall, replica) }
-    self.clock = clock
-    if let delta { store(delta, from: nil, &effects) }
+    if operation != .read, let delta = replicator.change(at: context.wall, { $0.perform(operation, at: $1) }) {
+      store(delta, &effects)
+    }
     let outcome: ReplicaOutcome = operation == .read ? .read(objects.reading) : .done
     // Reads wait too, because no crash may undo the state that they have returned.
     if writes == durable {
@@ -109,40 +107,45 @@ public struct Replica: Program {
     }
   }
 
-  private mutating func learn(
-    _ parcel: DeltaSync<SharedObjects>.Parcel, from sender: Endpoint, _ effects: inout Effects<Replica>
+  private mutating func receive(
+    _ message: SyncMessage<SharedObjects>, from sender: Endpoint, at now: Instant, _ effects: inout Effects<Replica>
   ) {
-    sync.observe(sender.host, in: parcel.incarnation)
-    guard sync.canMerge(parcel) else { return }
-    let isNew = objects.merge(parcel.state)
-    if isNew {
-      if let latest = parcel.state.latest { clock.receive(latest) }
-      store(parcel.state, from: ReplicaID(sender.host, incarnation: parcel.incarnation), &effects)
+    let (delta, reply) = replicator.receive(message)
+    if let delta { store(delta, &effects) }
+    switch message.content {
+    case .parcel where reply != nil: trace?.merged(isNew: delta != nil, until: writes, &effects)
+    case .acknowledgement(let number, of: replica.incarnation):
+      trace?.acknowledged(number, by: sender.host, at: now, &effects)
+    default: break
     }
-    trace?.merged(isNew: isNew, until: writes, &effects)
-    effects.send(
-      .acknowledgement(number: parcel.number, of: parcel.incarnation, in: sync.incarnation), to: sender,
-      after: lastWrite)
+    if let reply { send(reply, to: sender.host, at: now, &effects) }
   }
 
-  private mutating func store(_ delta: SharedObjects, from teller: ReplicaID?, _ effects: inout Effects<Replica>) {
-    sync.record(delta, from: teller)
+  /// A replica must not forget what it has sent, so each message waits for the last write.
+  private mutating func send(
+    _ message: SyncMessage<SharedObjects>, to peer: NodeID, at now: Instant, _ effects: inout Effects<Replica>
+  ) {
+    var span: SpanKey?
+    if case .parcel(let parcel) = message.content { span = trace?.sending(parcel, to: peer, at: now, &effects) }
+    effects.send(
+      ReplicaMessage(message, compressed: settings.compresses), to: Endpoint(peer),
+      after: writes == 0 ? nil : WriteToken(writes), under: span)
+  }
+
+  private mutating func store(_ delta: Versioned<SharedObjects>, _ effects: inout Effects<Replica>) {
     // If a replacement fails, changes that were appended after it would follow the old content, with a gap in between.
     // Until the replacement is durable, each change replaces the file again.
     if records >= Self.mostRecords || replacement > durable {
-      effects.append(.replace(Self.changesFile, with: ReplicaRecord(objects: objects)))
+      effects.append(.replace(Self.changesFile, with: ReplicaRecord(replicator.snapshot)))
       records = 1
       replacement = writes + 1
     } else {
-      effects.append(.append(ReplicaRecord(objects: delta), to: Self.changesFile))
+      effects.append(.append(ReplicaRecord(delta), to: Self.changesFile))
       records += 1
     }
     writes += 1
     effects.append(.sync(WriteToken(writes), directory: true))
   }
-
-  /// A replica must not forget what it has sent, so each message waits for the last write.
-  private var lastWrite: WriteToken? { writes == 0 ? nil : WriteToken(writes) }
 
   private mutating func tell(_ context: inout StepContext, _ effects: inout Effects<Replica>) {
     guard settings.nodes > 1 else { return }
@@ -151,9 +154,7 @@ public struct Replica: Program {
       let other = context.choose(.replicaPeer, slot: 0, below: UInt64(settings.nodes - 1))
       let peer = NodeID(UInt32(other < UInt64(id.rawValue) ? other : other + 1))
       guard told.insert(peer).inserted else { continue }
-      let parcel = sync.parcel(for: peer, of: objects)
-      let span = trace?.sending(parcel, to: peer, at: context.monotonic, &effects)
-      effects.send(.parcel(ReplicaParcel(parcel)), to: Endpoint(peer), after: lastWrite, under: span)
+      send(replicator.message(for: peer), to: peer, at: context.monotonic, &effects)
     }
   }
 

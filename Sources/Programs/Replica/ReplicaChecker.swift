@@ -1,6 +1,6 @@
-import CRDT
 import Node
 import Primitives
+import Replication
 import Scenarios
 import Telemetry
 
@@ -11,28 +11,33 @@ public struct ReplicaChecker: Checker {
   public typealias Watched = Replica
 
   let nodes: Int
-  /// One for each change, in the order in which the changes were made.
+  /// One for each change that a client asked for, in the order in which the changes were made.
   package private(set) var spreads: [Spread] = []
-  private var history = SharedHistory()
-  private var views: ContiguousArray<View>
+  var history = SharedHistory()
+  var collections = CollectionsView()
+  var views: ContiguousArray<View>
   /// For each set of known changes, the first state that was seen with it. Never iterated: the order would not be
   /// deterministic.
   private var states: [Digest: Seen] = [:]
   /// The unanswered requests, by number. Never iterated: the order would not be deterministic.
   private var asked: [UInt64: Asked] = [:]
-  /// For each replica, the indices of its changes in `spreads`.
-  private var places: [ReplicaID: ContiguousArray<Int>] = [:]
+  /// The index of each change in `spreads`. Never iterated: the order would not be deterministic.
+  private var places: [Dot: Int] = [:]
   /// For each node: whether it is down and the content of its disk was lost.
   private var forgetful: ContiguousArray<Bool>
   public private(set) var violations: [Violation] = []
 
   /// What the checker knows about one node.
-  private struct View {
+  struct View {
     var known = VersionVector()
+    var values = SharedValues()
     /// For each write in flight, the changes that the node knew when it requested the write.
     var writing: [(token: WriteToken, known: VersionVector)] = []
     /// The changes that are certain to be on the node's disk.
-    var durable = VersionVector()
+    var durable = VersionVector() { didSet { everDurable.merge(durable) } }
+    /// The changes that the node may have confirmed to others.
+    private(set) var everDurable = VersionVector()
+    var hasLostDisk = false
 
     /// Whether these changes are certain to be on the disk once the write has completed; nil stands for now.
     func holds(_ changes: VersionVector, after token: WriteToken?) -> Bool {
@@ -45,7 +50,7 @@ public struct ReplicaChecker: Checker {
   private enum Asked {
     case change(Dot)
     /// The state when the read arrived, and the changes that the node knew then.
-    case read(SharedHistory.State, known: VersionVector)
+    case read(SharedValues, known: VersionVector)
   }
 
   private struct Seen {
@@ -74,10 +79,11 @@ public struct ReplicaChecker: Checker {
     switch input {
     case .started: begin(program, process, now)
     case .request(let request, let operation): note(operation, request, program, process, now)
+    case .timerFired: noteCollection(program, process, now)
     case .writeCompleted(let token): settle(token, process)
     default: break
     }
-    if program.objects.known != views[process].known { learn(program, process, now) }
+    if program.known != views[process].known { learn(program, process, now) }
     // The state is compared again at each timer, because a defect may alter it although the known changes stay the
     // same.
     if case .timerFired = input { compare(program, process, now) }
@@ -92,10 +98,11 @@ public struct ReplicaChecker: Checker {
   public mutating func observeForgetting(process: Int) {
     guard process < nodes else { return }
     views[process].durable = VersionVector()
+    views[process].hasLostDisk = true
     forgetful[process] = true
   }
 
-  private mutating func record(_ invariant: StaticText, _ process: Int, _ now: Instant, _ detail: String) {
+  mutating func record(_ invariant: StaticText, _ process: Int, _ now: Instant, _ detail: String) {
     guard violations.count < Violation.most else { return }
     violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail))
   }
@@ -103,7 +110,7 @@ public struct ReplicaChecker: Checker {
   // MARK: Restarts and disks
 
   private mutating func begin(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
-    let known = program.objects.known
+    let known = program.known
     if !known.covers(views[process].durable) {
       record(
         ReplicaInvariant.nothingForgotten, process, now,
@@ -112,6 +119,7 @@ public struct ReplicaChecker: Checker {
     // Changes that were not on the disk are lost, and were never sent to other nodes.
     forget(known, process)
     views[process].known = known
+    views[process].values = SharedValues(program.objects)
     views[process].durable = known
     forgetful[process] = false
     compare(program, process, now)
@@ -138,14 +146,14 @@ public struct ReplicaChecker: Checker {
         switch (asked.removeValue(forKey: request.rawValue), outcome) {
         case (.change(let dot)?, _):
           if !views[process].durable.contains(dot) { hasty = "answered request \(request.rawValue) based on" }
-          if let place = places[dot.replica]?[Int(dot.number) - 1] { spreads[place].isAcknowledged = true }
+          if let place = places[dot] { spreads[place].isAcknowledged = true }
         case (.read(let state, let known)?, .read(let reading)):
           if !views[process].durable.covers(known) { hasty = "answered request \(request.rawValue) based on" }
           if !state.reads(as: reading) { wrong = request }
         case (.read?, .done), (nil, _): break
         }
-      case .send(.parcel(let parcel), let peer, let token, _):
-        if !views[process].holds(parcel.content.state.known, after: token) { hasty = "sent \(peer.host.name)" }
+      case .send(let message, let peer, let token, _):
+        if !views[process].holds(message.content.known, after: token) { hasty = "sent \(peer.host.name)" }
       default: break
       }
     }
@@ -168,12 +176,29 @@ public struct ReplicaChecker: Checker {
     _ now: Instant
   ) {
     if operation == .read {
-      asked[request.rawValue] = .read(SharedHistory.State(program.objects), known: program.objects.known)
+      asked[request.rawValue] = .read(views[process].values, known: program.known)
       return
     }
+    guard let dot = newChange(of: program, process, now) else { return }
     let past = views[process].known
-    let number = program.objects.known[program.replica]
-    guard number > past[program.replica] else { return }
+    asked[request.rawValue] = .change(dot)
+    let timestamp = timestamp(of: operation, in: program.objects)
+    if let timestamp { check(timestamp, after: past, process, now) }
+    let (before, after) = (views[process].values.text, Array(program.objects.text.description.unicodeScalars))
+    if after != operation.applied(to: before) {
+      record(
+        ReplicaInvariant.textKeepsOrder, process, now,
+        "n\(process + 1) did not edit the text at the place that request \(request.rawValue) named.")
+    }
+    history.append(operation, as: dot, after: past, on: before, timestamp, at: now)
+    places[dot] = spreads.count
+    spreads.append(Spread(number: request.rawValue, begunAt: now, nodes: nodes))
+  }
+
+  /// The change that the node has made in this step; nil if it has made none.
+  mutating func newChange(of program: borrowing Replica, _ process: Int, _ now: Instant) -> Dot? {
+    let number = program.known[program.replica]
+    guard number > views[process].known[program.replica] else { return nil }
     guard number == history.made[program.replica] + 1 else {
       record(
         ReplicaInvariant.changesAreNumbered, process, now,
@@ -181,22 +206,16 @@ public struct ReplicaChecker: Checker {
         n\(process + 1) gave a change the number \(number) after number \(history.made[program.replica]) in the same \
         incarnation; the numbers should be consecutive.
         """)
-      return
+      return nil
     }
-    let dot = Dot(program.replica, number)
-    asked[request.rawValue] = .change(dot)
-    let timestamp = timestamp(of: operation, in: program.objects)
-    if let timestamp { check(timestamp, after: past, process, now) }
-    history.append(SharedHistory.Change(dot: dot, operation: operation, past: past, timestamp: timestamp))
-    places[dot.replica, default: []].append(spreads.count)
-    spreads.append(Spread(number: request.rawValue, begunAt: now, nodes: nodes))
+    return Dot(program.replica, number)
   }
 
   private func timestamp(of operation: ReplicaOperation, in objects: SharedObjects) -> HybridTimestamp? {
     switch operation {
     case .write: objects.register.written?.at
     case .put(let key, _), .delete(let key): objects.map.timestamp(of: key)
-    case .increment, .adjust, .add, .remove, .read: nil
+    default: nil
     }
   }
 
@@ -213,7 +232,7 @@ public struct ReplicaChecker: Checker {
   }
 
   private mutating func learn(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
-    let (known, before) = (program.objects.known, views[process].known)
+    let (known, before) = (program.known, views[process].known)
     views[process].known = known
     if !known.covers(before) {
       record(
@@ -230,17 +249,21 @@ public struct ReplicaChecker: Checker {
           """)
         continue
       }
-      for place in places[replica, default: []][Int(before[replica])..<Int(count)] {
-        if spreads[place].knownAt[process] == nil { spreads[place].knownAt[process] = now }
+      for number in before[replica] + 1...count {
+        guard let place = places[Dot(replica, number)], spreads[place].knownAt[process] == nil else { continue }
+        spreads[place].knownAt[process] = now
       }
     }
+    views[process].values = SharedValues(program.objects)
     compare(program, process, now)
   }
 
   /// Records that the node has restarted with fewer changes than it knew before.
   private mutating func forget(_ known: VersionVector, _ process: Int) {
     for (replica, count) in views[process].known.entries where count > known[replica] {
-      for place in places[replica]?[Int(known[replica])...] ?? [] { spreads[place].knownAt[process] = nil }
+      for number in known[replica] + 1...count {
+        if let place = places[Dot(replica, number)] { spreads[place].knownAt[process] = nil }
+      }
     }
   }
 
@@ -248,37 +271,27 @@ public struct ReplicaChecker: Checker {
 
   /// Compares the state with the one that the specifications define for the known changes.
   private mutating func compareWithChanges(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
-    let expected = history.state(knowing: program.objects.known)
-    let found = SharedHistory.State(program.objects)
-    let different = found.differences(from: expected)
-    guard !different.isEmpty else { return }
-    record(
-      ReplicaInvariant.stateFollowsChanges, process, now,
-      """
-      n\(process + 1) has values that do not match the changes that it knows: \
-      \(different.joined(separator: ", and "))\(origin(of: expected, found, program.objects.known)).
-      """)
-  }
-
-  /// Says which node put the expected value in the map, and when; empty if the difference is not about a value of the
-  /// map.
-  private func origin(
-    of expected: SharedHistory.State, _ found: SharedHistory.State, _ known: VersionVector
-  ) -> String {
-    guard let key = found.differingKey(from: expected), let value = expected.map[key],
-      let dot = history.change(putting: value, under: key, in: known)?.dot,
-      let place = places[dot.replica]?[Int(dot.number) - 1]
-    else { return "" }
-    let moment = HumanFormat.moment(spreads[place].begunAt.nanoseconds)
-    return
-      " (\(dot.replica.node.name) put \(value) there at \(moment), and it was not removed)"
+    let (expected, uncollected) = history.values(knowing: program.known)
+    let found = views[process].values
+    if let difference = found.difference(from: expected) {
+      let origin = difference.slot.flatMap { history.origin(of: $0, in: program.known) } ?? ""
+      record(
+        ReplicaInvariant.stateFollowsChanges, process, now,
+        "n\(process + 1) has values that do not match the changes that it knows: \(difference.words)\(origin).")
+    } else if let character = history.misplacedCharacter(in: found.text) {
+      record(
+        ReplicaInvariant.textKeepsOrder, process, now,
+        "n\(process + 1) has '\(character)' twice, or not between the characters that it was inserted between.")
+    } else if let uncollected {
+      compare(found, withoutCollection: uncollected, knowing: program.known, process, now)
+    }
   }
 
   /// Compares the state with that of the first replica that knew the same changes. If there was none, compares it with
   /// the one that the specifications define.
   private mutating func compare(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
     var knowledge = Digest()
-    program.objects.known.fold(into: &knowledge)
+    program.known.fold(into: &knowledge)
     var state = Digest()
     program.objects.fold(into: &state)
     guard let seen = states[knowledge] else {

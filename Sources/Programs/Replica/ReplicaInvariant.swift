@@ -7,6 +7,12 @@ package enum ReplicaInvariant {
   package static let strongConvergence: StaticText = "strong-convergence"
   /// A replica's state is the one that the specifications of its objects define for the changes that it knows.
   package static let stateFollowsChanges: StaticText = "state-follows-changes"
+  /// A replica forgets a tombstone only if it is causally stable, apart from a minority of members that may be evicted.
+  package static let collectionIsStable: StaticText = "collection-is-stable"
+  /// Each value is what it would be if no tombstone had been forgotten, unless an evicted member has changed it concurrently.
+  package static let collectionKeepsValues: StaticText = "collection-keeps-values"
+  /// An edit of the text happens at its index, and each character stays between the neighbors that it was inserted between.
+  package static let textKeepsOrder: StaticText = "text-keeps-order"
   /// A write has a later timestamp than all writes that its replica knew, so that it takes precedence over them.
   package static let laterWriteWins: StaticText = "later-write-wins"
   /// Changes are durable on a replica before it sends them to others or bases an answer on them.

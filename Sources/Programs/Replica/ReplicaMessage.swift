@@ -1,96 +1,68 @@
-import CRDT
 import Node
 import Primitives
-import Telemetry
+import Replication
 
-/// The messages between replicas.
-public enum ReplicaMessage: WireMessage, Hashable {
-  /// Changes that the receiver may lack, or the whole state.
-  case parcel(Parcel)
-  /// The sender's disk has all changes up to `number` of the receiver's incarnation `of`. The sender's own incarnation
-  /// is `in`.
-  case acknowledgement(number: UInt64, of: UInt32, in: UInt32)
+/// A message between two replicas.
+public struct ReplicaMessage: WireMessage, Hashable {
+  package let content: SyncMessage<SharedObjects>
+  private let bytes: [UInt8]
 
-  public typealias Parcel = ReplicaParcel
-
-  public static let kinds: [StaticString] = ["Delta", "State", "Acknowledgement"]
-
-  public var kind: UInt8 {
-    switch self {
-    case .parcel(let parcel): parcel.content.receiver == nil ? 1 : 0
-    case .acknowledgement: 2
-    }
+  package init(_ content: SyncMessage<SharedObjects>, compressed: Bool = false) {
+    self.init(content, bytes: content.encoded(compressed: compressed))
   }
 
-  public var wireSize: Int {
-    switch self {
-    case .parcel(let parcel): 1 + parcel.content.wireSize
-    case .acknowledgement: 1 + 8 + 4 + 4
-    }
+  private init(_ content: SyncMessage<SharedObjects>, bytes: [UInt8]) {
+    (self.content, self.bytes) = (content, bytes)
   }
+
+  public static let kinds: [StaticString] = ["Delta", "State", "Acknowledgement", "DigestRequest", "Digest"]
+
+  public var kind: UInt8 { content.kind }
+  public var wireSize: Int { 5 + bytes.count }
 
   public func encode(into writer: inout WireWriter) {
     writer.write(kind)
-    switch self {
-    case .parcel(let parcel): parcel.content.encode(into: &writer)
-    case .acknowledgement(let number, let incarnation, let own):
-      writer.write(number)
-      writer.write(incarnation)
-      writer.write(own)
-    }
+    writer.write(bytes)
   }
 
   public static func decode(from reader: inout WireReader) throws(WireError) -> ReplicaMessage {
-    let position = reader.position
-    let kind = try reader.byte()
-    let message: ReplicaMessage
-    switch kind {
-    case 0, 1: message = .parcel(Parcel(try .decode(isWhole: kind == 1, from: &reader)))
-    case 2:
-      message = .acknowledgement(
-        number: try reader.word64(), of: try reader.word32(), in: try reader.word32())
-    default: throw WireError(position: position, expected: "a kind of replica message")
-    }
+    let (kind, bytes) = (try reader.byte(), try reader.string())
     try reader.end()
+    let message = ReplicaMessage(try SyncMessage(decoding: bytes), bytes: bytes)
+    guard message.kind == kind else { throw WireError(position: 0, expected: "the kind of the message") }
     return message
   }
 
+  /// Compressed bytes would make the digest depend on the version of zlib.
   public func fold(into digest: inout Digest) {
-    switch self {
-    case .parcel(let parcel):
-      digest.fold(UInt64(parcel.content.incarnation) << 8 | UInt64(kind), parcel.content.number)
-      digest.fold(parcel.content.receiver.map { UInt64($0) + 1 } ?? 0)
-      parcel.content.state.fold(into: &digest)
-    case .acknowledgement(let number, let incarnation, let own):
-      digest.fold(UInt64(incarnation) << 8 | UInt64(kind), number)
-      digest.fold(UInt64(own))
-    }
+    digest.fold(bytes: bytes.first == kind ? bytes : content.encoded(compressed: false))
   }
 
   public var summary: String {
-    switch self {
+    switch content.content {
     case .parcel(let parcel):
-      (["up to \(parcel.content.number) of life \(parcel.content.incarnation)"] + parcel.content.state.contents)
-        .joined(separator: ", ")
-    case .acknowledgement(let number, let incarnation, _): "\(number) of life \(incarnation)"
+      let known = parcel.state.known.entries.map { "\($0.replica.node.name) to \($0.count)" }
+      let values = parcel.state.state.details(of: SharedObject.allCases).filter {
+        !["0", "", "empty"].contains($0.value)
+      }
+      return
+        (["up to \(parcel.number) of life \(parcel.incarnation)"]
+        + ["knowing \(known.isEmpty ? "nobody" : known.joined(separator: ", "))"]
+        + values.map { "\($0.name) \($0.value)" }).joined(separator: ", ")
+    case .acknowledgement(let number, let incarnation): return "\(number) of life \(incarnation)"
+    case .digestRequest: return ""
+    case .digest(let digest): return "\(digest.count) bytes"
     }
   }
-}
-
-/// A parcel of shared objects.
-public struct ReplicaParcel: Hashable, Sendable {
-  package let content: DeltaSync<SharedObjects>.Parcel
-
-  package init(_ content: DeltaSync<SharedObjects>.Parcel) { self.content = content }
 }
 
 /// A change, or the whole state, as it is stored on disk.
 public struct ReplicaRecord: StoredRecord, Hashable {
-  package let objects: SharedObjects
+  package let content: Versioned<SharedObjects>
 
-  package init(objects: SharedObjects) { self.objects = objects }
+  package init(_ content: Versioned<SharedObjects>) { self.content = content }
 
-  public var storedSize: Int { objects.wireSize }
+  public var storedSize: Int { content.wireSize }
 
-  public func fold(into digest: inout Digest) { objects.fold(into: &digest) }
+  public func fold(into digest: inout Digest) { content.fold(into: &digest) }
 }

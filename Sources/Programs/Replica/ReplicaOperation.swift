@@ -13,6 +13,14 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
   case write(UInt64)
   /// Writes or deletes a key of the map.
   case put(UInt64, UInt64), delete(UInt64)
+  /// Adds an element to one of the further sets, or removes it.
+  case include(UInt64, in: SharedSet), exclude(UInt64, from: SharedSet)
+  /// Removes a key of the map of sets.
+  case drop(UInt64)
+  /// Writes the multi-value register.
+  case assign(UInt64)
+  /// Inserts the character with this number into the text, or erases one. The place counts modulo the number of possible ones.
+  case insert(UInt64, at: UInt64), erase(at: UInt64)
   case read
 
   public var name: StaticText {
@@ -24,6 +32,12 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     case .write: "write"
     case .put: "put"
     case .delete: "delete"
+    case .include: "include"
+    case .exclude: "exclude"
+    case .drop: "drop"
+    case .assign: "assign"
+    case .insert: "insert"
+    case .erase: "erase"
     case .read: "read"
     }
   }
@@ -33,10 +47,18 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     case .increment(let amount): [("by", .integer(Int64(clamping: amount)))]
     case .adjust(let amount): [("by", .integer(amount))]
     case .add(let element), .remove(let element): [("element", .integer(Int64(clamping: element)))]
-    case .write(let value): [("value", .integer(Int64(clamping: value)))]
+    case .write(let value), .assign(let value): [("value", .integer(Int64(clamping: value)))]
     case .put(let key, let value):
       [("key", .integer(Int64(clamping: key))), ("value", .integer(Int64(clamping: value)))]
-    case .delete(let key): [("key", .integer(Int64(clamping: key)))]
+    case .delete(let key), .drop(let key): [("key", .integer(Int64(clamping: key)))]
+    case .include(let element, let set), .exclude(let element, let set):
+      [("element", .integer(Int64(clamping: element))), ("set", .text(set.slot(element).container))]
+    case .insert(let number, let place):
+      [
+        ("character", .text(String(Unicode.Scalar(character: number)))),
+        ("place", .integer(Int64(clamping: place))),
+      ]
+    case .erase(let place): [("place", .integer(Int64(clamping: place)))]
     case .read: []
     }
   }
@@ -51,6 +73,12 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     case .put(let key, let value): (5, key, value)
     case .delete(let key): (6, key, 0)
     case .read: (7, 0, 0)
+    case .include(let element, let set): (8 | set.slot(0).object.number << 8, element, set.slot(0).key)
+    case .exclude(let element, let set): (9 | set.slot(0).object.number << 8, element, set.slot(0).key)
+    case .drop(let key): (10, key, 0)
+    case .assign(let value): (11, value, 0)
+    case .insert(let number, let place): (12, number, place)
+    case .erase(let place): (13, place, 0)
     }
   }
 
@@ -58,6 +86,18 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     digest.fold(words.kind)
     digest.fold(words.first, words.second)
   }
+}
+
+/// A set other than the add-wins set.
+public enum SharedSet: Hashable, Sendable {
+  case growOnly, twoPhase, removeWins
+  /// The remove-wins set under this key of the map of sets.
+  case nested(UInt64)
+}
+
+extension Unicode.Scalar {
+  /// A different character for each number below 20,000.
+  init(character number: UInt64) { self = Unicode.Scalar(0x4E00 + UInt32(number % 20_000))! }
 }
 
 /// The outcome of an operation, at the replica that received it.
@@ -86,7 +126,7 @@ public enum ReplicaOutcome: RecordedOutcome, Hashable {
   }
 }
 
-/// What a read returns for each object.
+/// What a read returns. The checker compares all objects at each change, so a read need not cover them all.
 public struct ReplicaReading: Hashable, Sendable {
   public let counter: UInt64
   public let balance: Int64
@@ -112,23 +152,40 @@ public struct ReplicaSource: RequestSource {
   /// The number of different elements of the set, and of keys of the map.
   static let names: UInt64 = 12
 
-  public init() {}
+  /// The kinds of operations that the chosen objects have, and nil for a read.
+  private let kinds: [(object: SharedObject, variant: Int)?]
+
+  package init(objects: [SharedObject] = SharedObject.standard) {
+    kinds = objects.flatMap { object in (0..<object.operations).map { (object, $0) } } + [nil, nil]
+  }
 
   public func request(number: UInt64, choices: Choices) -> ReplicaOperation {
     func draw(_ purpose: Purpose, below bound: UInt64) -> UInt64 {
       choices.choose(purpose, Entities(number), 0, below: bound)
     }
     func name() -> UInt64 { draw(.replicaName, below: Self.names) }
-    return switch draw(.replicaOperation, below: 9) {
-    case 0: .increment(1 + draw(.replicaAmount, below: 9))
-    case 1: .adjust(Int64(draw(.replicaAmount, below: 19)) - 9)
-    case 2: .add(name())
-    case 3: .remove(name())
+    func set() -> SharedSet { .nested(draw(.replicaAmount, below: 2)) }
+    guard let kind = kinds[Int(draw(.replicaOperation, below: UInt64(kinds.count)))] else { return .read }
     // Each write has a unique value that identifies it.
-    case 4: .write(number)
-    case 5: .put(name(), number)
-    case 6: .delete(name())
-    default: .read
+    return switch kind {
+    case (.counter, _): .increment(1 + draw(.replicaAmount, below: 9))
+    case (.balance, _): .adjust(Int64(draw(.replicaAmount, below: 19)) - 9)
+    case (.set, 0): .add(name())
+    case (.set, _): .remove(name())
+    case (.register, _): .write(number)
+    case (.map, 0): .put(name(), number)
+    case (.map, _): .delete(name())
+    case (.growOnlySet, _): .include(name(), in: .growOnly)
+    case (.twoPhaseSet, 0): .include(name(), in: .twoPhase)
+    case (.twoPhaseSet, _): .exclude(name(), from: .twoPhase)
+    case (.removeWinsSet, 0): .include(name(), in: .removeWins)
+    case (.removeWinsSet, _): .exclude(name(), from: .removeWins)
+    case (.multiValue, _): .assign(number)
+    case (.nested, 0): .include(name() % 3, in: set())
+    case (.nested, 1): .exclude(name() % 3, from: set())
+    case (.nested, _): .drop(draw(.replicaAmount, below: 2))
+    case (.text, 0): .erase(at: draw(.replicaAmount, below: 1_000))
+    case (.text, _): .insert(number, at: draw(.replicaAmount, below: 1_000))
     }
   }
 }

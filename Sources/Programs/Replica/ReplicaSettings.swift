@@ -1,19 +1,23 @@
 import Language
 import Node
 import Primitives
+import Replication
 import Scenarios
 import World
 
 /// The settings of the program `crdt`.
 public struct ReplicaSettings: Hashable, Sendable {
   /// The number of replicas, which are numbered from 0.
-  public let nodes: Int
+  public private(set) var nodes: Int
   /// The mean time between two rounds of a replica.
   public internal(set) var interval: Nanoseconds
   /// The number of peers that are sent a message in each round.
   public internal(set) var fanout: Int
-  /// The number of recent changes that are kept. A peer that lacks older ones is sent the whole state.
-  public internal(set) var deltas: Int
+  package var replication = ReplicatorSettings()
+  /// Whether replicas collect tombstones, and compress their messages.
+  package var collects = true, compresses = false
+  /// The objects that the operations change.
+  package var objects = SharedObject.standard
   /// The number of operations. Each is sent to a random replica, at a random time in the first half of the run.
   public internal(set) var operations: Int
 
@@ -23,7 +27,7 @@ public struct ReplicaSettings: Hashable, Sendable {
     self.nodes = nodes
     self.interval = interval
     self.fanout = fanout
-    self.deltas = deltas
+    replication.deltas = deltas
     self.operations = operations
   }
 }
@@ -31,7 +35,9 @@ public struct ReplicaSettings: Hashable, Sendable {
 extension ReplicaSettings: ProgramSettings {
   package static let name = "crdt"
   package static let section = "crdt"
-  package static let measures: [Scenario.Measure] = [.spreadTime, .lostChanges]
+  package static let measures: [Scenario.Measure] = [
+    .spreadTime, .lostChanges, .tombstones, .collectedTombstones, .evictions, .changedByEviction,
+  ]
 
   package static func keys(_ nodes: [String]) -> Section<ReplicaSettings> {
     Section(
@@ -44,9 +50,20 @@ extension ReplicaSettings: ProgramSettings {
         "fanout", \.fanout, .fanout,
         "The number of peers that are sent a message in each round. It must be lower than the number of nodes.")
       Key(
-        "deltas", \.deltas, .integer(0...10_000),
-        "The number of recent changes that a replica keeps. Peers that lack older changes are sent the whole state."
+        "deltas", \.replication.deltas, .integer(0...10_000),
+        "The number of recent changes that a replica keeps. Peers that lack older changes have to catch up.")
+      Key(
+        "catch_up", \.replication.catchUp, .word,
+        "Whether a peer that has to catch up is asked for a `digest` and sent the difference, or is sent the whole `state`."
       )
+      Key("compress", \.compresses, .flag, "Whether messages of more than 256 bytes are compressed with zlib.")
+      Key("collect", \.collects, .flag, "Whether replicas forget the tombstones that all members have confirmed.")
+        .page("crdt.md#garbage-collection")
+      Key(
+        "evict_after", \.replication.evictAfter, Format<Nanoseconds>.positiveDuration.orNothing("never"),
+        "How long a replica waits for the other members once a majority has confirmed a tombstone.")
+      Key("objects", \.objects, .words("objects, such as [set, text]"), "The objects that the operations change.")
+        .page("crdt.md")
       Key(
         "operations", \.operations, .integer(1...10_000),
         "The number of operations. Each is sent to a random live replica, at a random time in the first half of the run."
@@ -59,12 +76,14 @@ extension ReplicaSettings: ProgramSettings {
   }
 
   package func without(node: Int) -> ReplicaSettings? {
-    ReplicaSettings(nodes: nodes - 1, interval: interval, fanout: fanout, deltas: deltas, operations: operations)
+    var smaller = self
+    smaller.nodes -= 1
+    return smaller
   }
 
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Replica> {
     let programs = (0..<nodes).map { Replica(id: NodeID(UInt32($0)), settings: self) }
-    let workload = scenario.scattered(ReplicaSource(), count: operations)
+    let workload = scenario.scattered(ReplicaSource(objects: objects), count: operations)
     return scenario.plan(seed: seed, programs: programs, workload: workload, telemetry)
   }
 
@@ -79,7 +98,13 @@ extension ReplicaChecker: ProgramChecker {
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    [.spreadTime(spreads, live, until: end), Figures(.lostChanges, [Double(lostChanges)])]
+    [
+      .spreadTime(spreads, live, until: end), Figures(.lostChanges, [Double(lostChanges)]),
+      Figures(.tombstones, [Double(live.map { views[$0].values.tombstones.count }.max() ?? 0)]),
+      Figures(.collectedTombstones, [Double(collections.collected.count)]),
+      Figures(.evictions, [Double(collections.evictions)]),
+      Figures(.changedByEviction, [Double(collections.changed.count)]),
+    ]
   }
 
   /// Computing the state visits every change on every node, so it is done once every `nodes` events.
@@ -88,4 +113,16 @@ extension ReplicaChecker: ProgramChecker {
   package func abstraction(_ programs: [Replica], _ conditions: [ProcessState]) -> [UInt64] {
     Spread.abstraction(spreads, conditions)
   }
+}
+
+extension Scenario.Measure {
+  static let tombstones = Self("tombstones", .count, "The most tombstones that a live replica had at the end.")
+  static let collectedTombstones = Self("collected_tombstones", .count, "Removals that replicas have forgotten.")
+  static let evictions = Self(
+    "evictions", .count,
+    "How often a replica forgot tombstones without a member that did not know them, or had unseen changes.")
+  static let changedByEviction = Self(
+    "changed_by_eviction", .count,
+    "Elements and keys that had another value than without collection, because of a change of a member that was evicted or lost its disk."
+  )
 }

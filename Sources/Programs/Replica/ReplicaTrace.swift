@@ -1,6 +1,6 @@
-import CRDT
 import Node
 import Primitives
+import Replication
 import Telemetry
 
 /// A replica's spans and metrics; `SpanType` and `Metric` describe them. They do not influence what the replica does.
@@ -12,7 +12,8 @@ struct ReplicaTrace: Sendable {
 
   /// Returns the span under which a parcel is sent.
   mutating func sending(
-    _ parcel: DeltaSync<SharedObjects>.Parcel, to peer: NodeID, at now: Instant, _ effects: inout Effects<Replica>
+    _ parcel: DeltaSync<Versioned<SharedObjects>>.Parcel, to peer: NodeID, at now: Instant,
+    _ effects: inout Effects<Replica>
   ) -> SpanKey {
     effects.report(.add(SeriesKey(.crdtSyncs, parcel.receiver == nil ? "state" : "delta")))
     if let open = unacknowledged[peer] { return open.span }
@@ -48,7 +49,7 @@ struct ReplicaTrace: Sendable {
 
 extension Replica {
   public func measure(_ gauges: inout Gauges, at now: Instant) {
-    gauges.set(.crdtChanges, to: objects.known.entries.reduce(0) { $0 + $1.count })
-    gauges.set(.crdtSize, to: objects.wireSize)
+    gauges.set(.crdtChanges, to: changes)
+    gauges.set(.crdtSize, to: replicator.snapshot.wireSize)
   }
 }

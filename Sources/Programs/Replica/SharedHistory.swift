@@ -1,151 +1,149 @@
-import CRDT
 import Primitives
+import Replication
 
-/// All changes to shared objects, each with the changes that its replica knew before. This is the input of the objects'
-/// specifications. The only code shared with the objects themselves is that of operations, dots, timestamps and version
-/// vectors.
+/// All changes to shared objects, each with the changes that its replica knew before, and the specifications of the objects. The
+/// only code shared with the objects themselves is that of operations, dots, timestamps and version vectors.
+///
+/// A change replaces the earlier changes of its slot that it knew. The value of a slot follows from those that are left.
 struct SharedHistory: Sendable {
   struct Change: Sendable {
     let dot: Dot
-    let operation: ReplicaOperation
     let past: VersionVector
+    let at: Instant
+    /// nil for a collection.
+    var operation: ReplicaOperation?
     /// The timestamp of a write to the register or the map; nil for other changes.
-    let timestamp: HybridTimestamp?
+    var timestamp: HybridTimestamp?
+    /// What the change leaves in a slot. The value is nil for a tombstone.
+    var entry: (slot: Slot, value: UInt64?)?
+    /// The indices of the changes that it replaces or, if it is a collection, forgets.
+    var replaced: [Int] = []
+    /// The members for which a collection did not wait.
+    var evicted: [NodeID] = []
   }
 
-  /// For each replica, its changes in the order in which it made them. Never iterated: the order would not be
-  /// deterministic.
-  private var changes: [ReplicaID: ContiguousArray<Change>] = [:]
+  /// In the order in which they were made.
+  private(set) var changes: ContiguousArray<Change> = []
   /// The number of changes that each replica has made.
   private(set) var made = VersionVector()
+  /// For each replica, the indices of its changes. Never iterated, like `neighbors`: the order would not be deterministic.
+  private var indices: [ReplicaID: [Int]] = [:]
+  /// The characters between which each character was inserted.
+  private var neighbors: [Unicode.Scalar: (left: Unicode.Scalar?, right: Unicode.Scalar?)] = [:]
 
   /// - Precondition: the change is its replica's next.
   mutating func append(_ change: Change) {
     let dot = made.next(change.dot.replica)
     precondition(dot == change.dot, "changes are numbered without gaps")
-    changes[dot.replica, default: []].append(change)
+    indices[dot.replica, default: []].append(changes.count)
+    changes.append(change)
   }
 
-  /// The changes that `known` contains, replica by replica.
-  func changes(in known: VersionVector) -> some Sequence<ArraySlice<Change>> {
-    known.entries.lazy.map { entry in
-      let all = changes[entry.replica] ?? []
-      return ArraySlice(all.prefix(Int(clamping: entry.count)))
-    }
-  }
-
-  /// The latest change in `known` that puts `value` under `key` in the map.
-  func change(putting value: UInt64, under key: UInt64, in known: VersionVector) -> Change? {
-    var last: Change?
-    for some in changes(in: known) {
-      for change in some where change.operation == .put(key, value) {
-        guard let at = change.timestamp else { continue }
-        if last?.timestamp.map({ $0 < at }) ?? true { last = change }
+  /// - Parameter text: the replica's text before the operation.
+  mutating func append(
+    _ operation: ReplicaOperation, as dot: Dot, after past: VersionVector, on text: [Unicode.Scalar],
+    _ timestamp: HybridTimestamp?, at now: Instant
+  ) {
+    var change = Change(dot: dot, past: past, at: now, operation: operation, timestamp: timestamp)
+    var isReplaced: ((Slot) -> Bool)?
+    switch operation {
+    case .increment, .adjust, .read: break
+    case .add(let element): change.entry = (Slot(object: .set, element: element), 0)
+    case .remove(let element): isReplaced = { $0 == Slot(object: .set, element: element) }
+    case .write(let value): change.entry = (Slot(object: .register), value)
+    case .put(let key, let value): change.entry = (Slot(object: .map, key: key), value)
+    case .delete(let key): change.entry = (Slot(object: .map, key: key), nil)
+    case .include(let element, let set): change.entry = (set.slot(element), 0)
+    case .exclude(let element, let set): change.entry = (set.slot(element), nil)
+    case .drop(let key): isReplaced = { $0.object == .nested && $0.key == key }
+    case .assign(let value): change.entry = (Slot(object: .multiValue), value)
+    case .insert(let number, let place):
+      let (character, index) = (Unicode.Scalar(character: number), Int(place % UInt64(text.count + 1)))
+      neighbors[character] = (text[..<index].last, text[index...].first)
+      change.entry = (Slot(object: .text, element: UInt64(character.value)), 0)
+    case .erase(let place):
+      isReplaced = {
+        $0.object == .text && !text.isEmpty && $0.element == text[Int(place % UInt64(text.count))].value
       }
     }
-    return last
+    // Nothing replaces a removal from a two-phase set.
+    if let slot = change.entry?.slot, slot.object != .twoPhaseSet { isReplaced = { $0 == slot } }
+    if let isReplaced { change.replaced = left(in: past).all.filter { isReplaced(changes[$0].entry!.slot) } }
+    append(change)
+  }
+
+  /// The indices of the changes that `known` contains.
+  func indices(in known: VersionVector) -> [Int] {
+    known.entries.flatMap { indices[$0.replica]?.prefix(Int(clamping: $0.count)) ?? [] }
+  }
+
+  /// The changes in `known` that have an entry and are not replaced, and those of them that are not forgotten either.
+  func left(in known: VersionVector) -> (all: [Int], remembered: [Int]) {
+    var isReplaced = [Bool](repeating: false, count: changes.count)
+    var isForgotten = isReplaced
+    let indices = indices(in: known)
+    for index in indices {
+      let isCollection = changes[index].operation == nil
+      for other in changes[index].replaced {
+        if isCollection { isForgotten[other] = true } else { isReplaced[other] = true }
+      }
+    }
+    let all = indices.filter { !isReplaced[$0] && changes[$0].entry != nil }
+    return (all, all.filter { !isForgotten[$0] })
+  }
+
+  /// The values for a set of known changes, and what they would be if no tombstone had been forgotten; nil if none was.
+  func values(knowing known: VersionVector) -> (values: SharedValues, uncollected: SharedValues?) {
+    let (all, remembered) = left(in: known)
+    var values = values(of: remembered)
+    for index in indices(in: known) {
+      if case .increment(let amount) = changes[index].operation { values.counter += amount }
+      if case .adjust(let amount) = changes[index].operation { values.balance += amount }
+    }
+    return (values, all.count == remembered.count ? nil : self.values(of: all))
+  }
+
+  private func values(of entries: [Int]) -> SharedValues {
+    var values = SharedValues()
+    for (slot, indices) in Dictionary(grouping: entries, by: { changes[$0].entry!.slot }) {
+      let written = indices.compactMap { changes[$0].entry!.value }
+      switch slot.object {
+      case .register, .map:
+        let last = indices.max { changes[$0].timestamp ?? .earliest < changes[$1].timestamp ?? .earliest }
+        values.slots[slot] = last.flatMap { changes[$0].entry!.value }.map { [$0] }
+      case .multiValue: values.slots[slot] = Set(written).sorted()
+      default: values.slots[slot] = written.count == indices.count ? [] : nil
+      }
+      if values.slots[slot] == nil, slot.object != .twoPhaseSet { values.tombstones.insert(slot) }
+    }
+    return values
   }
 
   /// The latest timestamp of a write in `known`.
   func latest(in known: VersionVector) -> HybridTimestamp? {
-    var latest: HybridTimestamp?
-    for some in changes(in: known) {
-      for change in some { if let at = change.timestamp, latest.map({ $0 < at }) ?? true { latest = at } }
-    }
-    return latest
+    indices(in: known).lazy.compactMap { changes[$0].timestamp }.max()
   }
 
-  /// The state of the objects for a set of known changes.
-  struct State: Equatable, Sendable {
-    var counter: UInt64 = 0
-    var balance: Int64 = 0
-    var elements: Set<UInt64> = []
-    var register: UInt64?
-    var map: [UInt64: UInt64] = [:]
+  /// A character that is there twice, or not between the characters that it was inserted between.
+  func misplacedCharacter(in text: [Unicode.Scalar]) -> Unicode.Scalar? {
+    let places = Dictionary(zip(text, text.indices)) { first, _ in first }
+    return text.enumerated().first { place, character in
+      let (left, right) = neighbors[character] ?? (nil, nil)
+      return places[character] != place || left.flatMap { places[$0] } ?? -1 > place
+        || right.flatMap { places[$0] } ?? .max < place
+    }?.element
   }
 
-  func state(knowing known: VersionVector) -> State {
-    var state = State()
-    var removals: [UInt64: [VersionVector]] = [:]
-    var register = Cell()
-    var map: [UInt64: Cell] = [:]
-    var additions: [(element: UInt64, dot: Dot)] = []
-    for change in changes(in: known).joined() {
-      switch change.operation {
-      case .increment(let amount): state.counter += amount
-      case .adjust(let amount): state.balance += amount
-      case .remove(let element): removals[element, default: []].append(change.past)
-      case .write(let value): register.take(value, change.timestamp)
-      case .put(let key, let value): map[key, default: Cell()].take(value, change.timestamp)
-      case .delete(let key): map[key, default: Cell()].take(nil, change.timestamp)
-      case .add(let element): additions.append((element, change.dot))
-      case .read: break
-      }
-    }
-    for (element, dot) in additions where !state.elements.contains(element) {
-      // An element stays until a replica that knows of this addition removes it.
-      let isRemoved = removals[element]?.contains { $0.contains(dot) } ?? false
-      if !isRemoved { state.elements.insert(element) }
-    }
-    state.register = register.value
-    state.map = map.compactMapValues(\.value)
-    return state
-  }
-
-  /// A value for which the latest write takes precedence.
-  private struct Cell {
-    var value: UInt64?
-    var at: HybridTimestamp?
-
-    mutating func take(_ value: UInt64?, _ timestamp: HybridTimestamp?) {
-      guard let timestamp, at.map({ $0 < timestamp }) ?? true else { return }
-      (self.value, at) = (value, timestamp)
+  /// Names the last known change of a slot, in parentheses.
+  func origin(of slot: Slot, in known: VersionVector) -> String? {
+    indices(in: known).filter { changes[$0].entry?.slot == slot }.max().map { index in
+      let change = changes[index]
+      return
+        " (its last change was `\(change.operation?.name ?? "collect")` by \(change.dot.replica.node.name) at \(HumanFormat.moment(change.at.nanoseconds)))"
     }
   }
 }
 
-extension SharedHistory.State {
-  /// The state of a replica's objects.
-  init(_ objects: SharedObjects) {
-    counter = objects.counter.value
-    balance = objects.balance.value
-    elements = Set(objects.set.elements)
-    register = objects.register.value
-    for key in objects.map.keys { map[key] = objects.map[key] }
-  }
-
-  /// Whether a read of this state returns `reading`.
-  func reads(as reading: ReplicaReading) -> Bool {
-    reading.counter == counter && reading.balance == balance && reading.elements == elements.count
-      && reading.register == register && reading.keys == map.count
-  }
-
-  /// The lowest key of the map that has different values in the two states.
-  func differingKey(from other: SharedHistory.State) -> UInt64? {
-    Set(map.keys).union(other.map.keys).filter { map[$0] != other.map[$0] }.min()
-  }
-
-  /// The differences from the other state in words, such as `12 in the counter instead of 14` or `nothing under key 3
-  /// of the map instead of 9`.
-  func differences(from other: SharedHistory.State) -> [String] {
-    func words(_ value: UInt64?) -> String { value.map { "\($0)" } ?? "nothing" }
-    func sentence(_ is: String, _ place: String, _ should: String) -> String {
-      "\(`is`) \(place) instead of \(should)"
-    }
-    var different: [String] = []
-    if counter != other.counter { different.append(sentence("\(counter)", "in the counter", "\(other.counter)")) }
-    if balance != other.balance { different.append(sentence("\(balance)", "in the balance", "\(other.balance)")) }
-    if let added = elements.subtracting(other.elements).min() {
-      different.append("an extra element \(added) in the set")
-    } else if let lacking = other.elements.subtracting(elements).min() {
-      different.append("no element \(lacking) in the set")
-    }
-    if register != other.register {
-      different.append(sentence(words(register), "in the register", words(other.register)))
-    }
-    if let key = differingKey(from: other) {
-      different.append(sentence(words(map[key]), "under key \(key) of the map", words(other.map[key])))
-    }
-    return different
-  }
+extension HybridTimestamp {
+  fileprivate static let earliest = HybridTimestamp(wall: .min, logical: 0, replica: ReplicaID(NodeID(0)))
 }

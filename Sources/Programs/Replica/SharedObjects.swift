@@ -1,108 +1,111 @@
-import CRDT
 import Node
 import Primitives
+import Replication
 import Telemetry
 
-/// One object of each kind, and which changes they contain. This type is both the whole state of a replica and, as a
-/// delta, a single change.
-package struct SharedObjects: Sendable {
-  package private(set) var counter = GCounter()
-  package private(set) var balance = PNCounter()
-  package private(set) var set = ORSet<UInt64>()
-  package private(set) var register = LWWRegister<UInt64>()
-  package private(set) var map = LWWMap<UInt64, UInt64>()
-  /// Changes are numbered across all objects. A replica that merges a delta is assumed to have all earlier changes of
-  /// the delta's origin.
-  package private(set) var known = VersionVector()
+/// The name of a shared object in scenarios.
+package enum SharedObject: String, CaseIterable, Sendable {
+  case counter, balance, set, register, map
+  case growOnlySet = "grow_only_set"
+  case twoPhaseSet = "two_phase_set"
+  case removeWinsSet = "remove_wins_set"
+  case multiValue = "multi_value"
+  case nested, text
 
-  package init() {}
+  package static let standard: [SharedObject] = [.counter, .balance, .set, .register, .map]
 
-  /// The timestamp of the latest write or removal in the register and the map.
-  package var latest: HybridTimestamp? { [register.written?.at, map.latest].lazy.compactMap(\.self).max() }
+  var number: UInt64 { UInt64(Self.allCases.prefix { $0 != self }.count) }
 
-  /// - Parameter timestamp: provides the timestamp, if the operation needs one.
-  /// - Returns: the delta; nil if the operation changes nothing.
-  package mutating func perform(
-    _ operation: ReplicaOperation, by replica: ReplicaID, at timestamp: () -> HybridTimestamp
-  ) -> SharedObjects? {
-    var delta = SharedObjects()
-    switch operation {
-    case .read: return nil
-    case .increment(let amount): delta.counter = counter.add(amount, by: replica)
-    case .adjust(let amount): delta.balance = balance.add(amount, by: replica)
-    case .add(let element): delta.set = set.add(element, by: replica)
-    case .remove(let element):
-      guard set.contains(element) else { return nil }
-      delta.set = set.remove(element)
-    case .write(let value): delta.register = register.write(value, at: timestamp())
-    case .put(let key, let value): delta.map = map.write(value, under: key, at: timestamp())
-    case .delete(let key):
-      guard map[key] != nil else { return nil }
-      delta.map = map.write(nil, under: key, at: timestamp())
+  /// Its share of the workload. A text has two kinds of insertions to one removal, so that it grows.
+  var operations: Int {
+    switch self {
+    case .counter, .balance, .register, .growOnlySet, .multiValue: 1
+    case .set, .map, .twoPhaseSet, .removeWinsSet: 2
+    case .nested, .text: 3
     }
-    delta.known[replica] = known.next(replica).number
-    return delta
-  }
-
-  /// A description of a delta for users: which changes it contains, and the objects that are not empty.
-  package var contents: [String] {
-    let heard = known.entries.map { "\($0.replica.node.name) to \($0.count)" }.joined(separator: ", ")
-    return ["knowing \(heard.isEmpty ? "nobody" : heard)"]
-      + details.filter { !["0", "", "empty"].contains($0.value) }.map { "\($0.name) \($0.value)" }
-  }
-
-  /// The value of each object, for users.
-  package var details: [(name: StaticText, value: Detail)] {
-    [
-      ("counter", "\(counter.value)"), ("balance", "\(balance.value)"),
-      ("set", .text(set.elements.map { "\($0)" }.joined(separator: " "))),
-      ("register", register.value.map { "\($0)" } ?? "empty"),
-      ("map", .text(map.keys.map { "\($0) is \(map[$0] ?? 0)" }.joined(separator: ", "))),
-    ]
   }
 }
 
-extension SharedObjects: CRDT {
-  @discardableResult
-  package mutating func merge(_ other: SharedObjects) -> Bool {
-    let changes = [
-      counter.merge(other.counter), balance.merge(other.balance), set.merge(other.set),
-      register.merge(other.register),
-      map.merge(other.map), known.merge(other.known),
-    ]
-    return changes.contains(true)
+/// One object of each kind. This type is both the whole state of a replica and, as a delta, a single change.
+package struct SharedObjects: Document {
+  package var counter = GCounter()
+  package var balance = PNCounter()
+  package var set = ORSet<UInt64>()
+  package var register = LWWRegister<UInt64>()
+  package var map = LWWMap<UInt64, UInt64>()
+  package var growOnlySet = GSet<UInt64>()
+  package var twoPhaseSet = TwoPhaseSet<UInt64>()
+  package var removeWinsSet = RemoveWinsSet<UInt64>()
+  package var multiValue = MVRegister<UInt64>()
+  package var nested = ORMap<UInt64, RemoveWinsSet<UInt64>>()
+  package var text = Text()
+
+  package static let fields: [DocumentField<SharedObjects>] = [
+    .init("counter", \.counter), .init("balance", \.balance), .init("set", \.set), .init("register", \.register),
+    .init("map", \.map), .init("grow_only_set", \.growOnlySet), .init("two_phase_set", \.twoPhaseSet),
+    .init("remove_wins_set", \.removeWinsSet), .init("multi_value", \.multiValue), .init("nested", \.nested),
+    .init("text", \.text),
+  ]
+
+  package init() {}
+
+  /// - Returns: the delta; the bottom value if the operation changes nothing.
+  package mutating func perform(_ operation: ReplicaOperation, at time: HybridTimestamp) -> SharedObjects {
+    let replica = time.replica
+    return switch operation {
+    case .read: SharedObjects()
+    case .increment(let amount): update(\.counter) { $0.add(amount, by: replica) }
+    case .adjust(let amount): update(\.balance) { $0.add(amount, by: replica) }
+    case .add(let element): update(\.set) { $0.add(element, by: replica) }
+    case .remove(let element): update(\.set) { $0.remove(element) }
+    case .write(let value): update(\.register) { $0.write(value, at: time) }
+    case .put(let key, let value): update(\.map) { $0.write(value, under: key, at: time) }
+    case .delete(let key): update(\.map) { $0[key] == nil ? LWWMap() : $0.write(nil, under: key, at: time) }
+    case .include(let element, .growOnly): update(\.growOnlySet) { $0.add(element) }
+    case .exclude(_, .growOnly): SharedObjects()
+    case .include(let element, .twoPhase): update(\.twoPhaseSet) { $0.add(element) }
+    case .exclude(let element, .twoPhase): update(\.twoPhaseSet) { $0.remove(element) }
+    case .include(let element, .removeWins): update(\.removeWinsSet) { $0.add(element, by: replica) }
+    case .exclude(let element, .removeWins): update(\.removeWinsSet) { $0.remove(element, by: replica) }
+    case .include(let element, .nested(let key)):
+      update(\.nested) { $0.update(key) { $0.add(element, by: replica) } }
+    case .exclude(let element, .nested(let key)):
+      update(\.nested) { $0.update(key) { $0.remove(element, by: replica) } }
+    case .drop(let key): update(\.nested) { $0.remove(key) }
+    case .assign(let value): update(\.multiValue) { $0.write(value, by: replica) }
+    case .insert(let number, let place):
+      update(\.text) {
+        $0.insert(String(Unicode.Scalar(character: number)), at: Int(place % UInt64($0.count + 1)), by: replica)
+      }
+    case .erase(let place):
+      update(\.text) { text in
+        let index = Int(place % UInt64(max(text.count, 1)))
+        return text.remove(index..<min(index + 1, text.count))
+      }
+    }
   }
 
-  package var wireSize: Int {
-    counter.wireSize + balance.wireSize + set.wireSize + register.wireSize + map.wireSize + known.wireSize
-  }
+  private static let names = SharedObject.allCases.map { StaticText(keeping: $0.rawValue) }
 
-  package func encode(into writer: inout WireWriter) {
-    counter.encode(into: &writer)
-    balance.encode(into: &writer)
-    set.encode(into: &writer)
-    register.encode(into: &writer)
-    map.encode(into: &writer)
-    known.encode(into: &writer)
-  }
-
-  package static func decode(from reader: inout WireReader) throws(WireError) -> SharedObjects {
-    var objects = SharedObjects()
-    objects.counter = try GCounter.decode(from: &reader)
-    objects.balance = try PNCounter.decode(from: &reader)
-    objects.set = try ORSet.decode(from: &reader)
-    objects.register = try LWWRegister.decode(from: &reader)
-    objects.map = try LWWMap.decode(from: &reader)
-    objects.known = try VersionVector.decode(from: &reader)
-    return objects
-  }
-
-  package func fold(into digest: inout Digest) {
-    counter.fold(into: &digest)
-    balance.fold(into: &digest)
-    set.fold(into: &digest)
-    register.fold(into: &digest)
-    map.fold(into: &digest)
-    known.fold(into: &digest)
+  /// The values of these objects, for users.
+  func details(of objects: [SharedObject]) -> [(name: StaticText, value: Detail)] {
+    func list(_ elements: [UInt64]) -> String { elements.map { "\($0)" }.joined(separator: " ") }
+    return objects.map { object in
+      let value =
+        switch object {
+        case .counter: "\(counter.value)"
+        case .balance: "\(balance.value)"
+        case .set: list(set.elements)
+        case .register: register.value.map { "\($0)" } ?? "empty"
+        case .map: map.keys.map { "\($0) is \(map[$0] ?? 0)" }.joined(separator: ", ")
+        case .growOnlySet: list(growOnlySet.elements)
+        case .twoPhaseSet: list(twoPhaseSet.elements)
+        case .removeWinsSet: list(removeWinsSet.elements)
+        case .multiValue: list(multiValue.values)
+        case .nested: nested.keys.map { "\($0) is {\(list(nested[$0].elements))}" }.joined(separator: ", ")
+        case .text: text.description
+        }
+      return (Self.names[Int(object.number)], .text(value))
+    }
   }
 }

@@ -43,7 +43,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   /// Prepares an incarnation, whose first input is `started`.
   package mutating func load(_ program: P, into index: Int) {
     simulation.processes[index].program = program
-    simulation.processes[index].state = .up
+    simulation.setState(of: index, to: .up)
     if !recorded.insert(index).inserted { simulation.processes[index].restarts += 1 }
   }
 
@@ -60,7 +60,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   package mutating func set(_ index: Int, isPaused: Bool) {
     guard simulation.isUp(index) else { return }
     begin(.other, of: index)
-    simulation.processes[index].state = isPaused ? .paused : .up
+    simulation.setState(of: index, to: isPaused ? .paused : .up)
     end(index)
   }
 

@@ -15,6 +15,9 @@ package struct HealingStudy {
   package private(set) var wrongActions = 0
   package private(set) var thrash = 0
   package private(set) var openIncidents = 0
+  package private(set) var repeatedRemedies = 0
+  /// For each fault of which an operator was told, the time until that first happened.
+  package private(set) var handOverTimes: [Nanoseconds] = []
 
   /// The length of the sliding window of requests. Service counts as normal if at most one request in the window fails
   /// (95 %).
@@ -41,6 +44,10 @@ package struct HealingStudy {
       injections.append(injection)
     }
     check(events, truths, recording.processes, end: end)
+    handOverTimes = truths.compactMap { truth in
+      incidents.filter { truth.isNamed(by: $0.cause, $0.subject, at: $0.node) }.compactMap(\.handedOverAt)
+        .filter { $0 >= truth.from && $0 <= truth.until + Self.aftermath }.min().map { $0 - truth.from }
+    }
   }
 
   // MARK: Service
@@ -98,7 +105,7 @@ package struct HealingStudy {
   private mutating func check(_ events: [HealingEvent], _ truths: [FaultTruth], _ names: [String], end: Instant) {
     var done: [(remedy: Remedy, subject: NodeID, by: NodeID, at: Instant)] = []
     func isExplained(_ cause: Cause, _ subject: NodeID, by node: NodeID, at: Instant) -> Bool {
-      cause == .recovered
+      !cause.isFault
         || truths.contains {
           at >= $0.from && at <= $0.until + Self.aftermath
             && $0.explains(cause, subject, at: node, after: at > $0.until)
@@ -115,13 +122,18 @@ package struct HealingStudy {
       switch event.kind {
       case .began(let remedy, let subject, let cause, let patient):
         if !isExplained(cause, patient, by: event.node, at: event.at) { wrongActions += 1 }
-        let isRepeated = done.contains {
-          // Each end of a link reroutes for itself. All other remedies act on a node, no matter which node applies
-          // them.
-          $0.remedy == remedy && $0.subject == subject && (remedy != .reroute || $0.by == event.node)
-            && event.at - $0.at <= Self.minute
+        // Each node works around a fault for itself. All other remedies act on a node, no matter which node applies them.
+        let last = done.last {
+          $0.remedy == remedy && $0.subject == subject && (!remedy.isWorkaround || $0.by == event.node)
         }
-        if isRepeated { thrash += 1 }
+        if let last, event.at - last.at <= Self.minute { thrash += 1 }
+        if last != nil, cause.isFault { repeatedRemedies += 1 }
+      // A node's own restart ends the process, and with it the incident, before the action can be reported as done.
+      case .lost:
+        let last = incidents.last { $0.node == event.node && $0.id == event.incident }?.told.actions.last
+        if last?.isOpen == true, last?.remedy == Remedy.restart.word {
+          done.append((.restart, event.node, event.node, event.at))
+        }
       case .ended(let remedy, let subject, .done): done.append((remedy, subject, event.node, event.at))
       default: break
       }
@@ -146,105 +158,16 @@ package struct HealingStudy {
   }
 }
 
-extension FaultAction {
-  /// The sides of a link fault or of a partition in one direction.
-  fileprivate var sides: (from: [NodeID], to: [NodeID])? {
-    switch fault {
-    case let fault as any SidedFault:
-      if case .hosts(let from) = fault.from, case .hosts(let to) = fault.to { return (from, to) }
-    case let fault as Partition:
-      if case .oneWay(.hosts(let from), .hosts(let to)) = fault.shape { return (from, to) }
-    default: break
-    }
-    return nil
-  }
-
-  /// The groups that a partition separates.
-  fileprivate var groups: [[NodeID]]? {
-    if case .groups(let groups)? = (fault as? Partition)?.shape { groups } else { nil }
-  }
-
-  /// The hosts on the smaller side of a link fault or a partition; nil if the sides are equal, and for all other
-  /// faults.
-  fileprivate var smallerSide: [NodeID]? {
-    if let (from, to) = sides { return from.count == to.count ? nil : from.count < to.count ? from : to }
-    guard let groups, let largest = groups.indices.max(by: { groups[$0].count < groups[$1].count }) else {
-      return nil
-    }
-    let rest = groups.indices.filter { $0 != largest }.flatMap { groups[$0] }
-    return rest.count < groups[largest].count ? rest.sorted() : nil
-  }
-}
-
-/// A fault that was injected, and the diagnoses that it explains.
-private struct FaultTruth {
-  let action: FaultAction
-  let hosts: [NodeID]
-  let from: Instant
-  let until: Instant
-  /// The number of nodes in the mesh.
-  let nodes: Int
-
-  /// Whether a partition makes `subject` look dead to `node`, no matter which side is smaller. If some nodes can still
-  /// reach both sides, every node hears what one side believes.
-  private func separates(_ node: NodeID, _ subject: NodeID) -> Bool {
-    if let groups = action.groups {
-      guard let side = groups.first(where: { $0.contains(subject) }) else { return false }
-      return !side.contains(node) || groups.joined().count { $0.index < nodes } < nodes
-    }
-    if let (from, to) = action.sides { return from.contains(subject) || to.contains(subject) }
-    return hosts.contains(subject)
-  }
-
-  /// Whether the diagnosis names this fault.
-  func isNamed(by cause: Cause, _ subject: NodeID, at node: NodeID) -> Bool {
-    let isHit = hosts.contains(subject)
-    switch action.fault {
-    case is Partition:
-      return switch cause {
-      case .nodeDown, .linkLoss, .linkLatency: separates(node, subject)
-      case .nodeDegraded: isHit
-      default: false
-      }
-    case is any SidedFault:
-      guard cause == .linkLoss || cause == .linkLatency else { return cause == .nodeDegraded && isHit }
-      guard let (from, to) = action.sides else { return false }
-      return from.contains(node) && to.contains(subject) || from.contains(subject) && to.contains(node)
-    case is Crash, is PowerLoss, is Wipe, is Pause, is Restart, is RollingRestart, is Reconfiguration:
-      return cause == .nodeDown && isHit
-    case is Load: return (cause == .cpuSaturation || cause == .runaway) && isHit
-    case is Leak: return cause == .memoryPressure && isHit
-    case is Slow: return cause == .cpuSaturation && isHit
-    default: return false
-    }
-  }
-
-  /// Whether the diagnosis names this fault or one of its consequences.
-  ///
-  /// - Parameter isOver: whether the fault has ended.
-  func explains(_ cause: Cause, _ subject: NodeID, at node: NodeID, after isOver: Bool) -> Bool {
-    if isNamed(by: cause, subject, at: node) { return true }
-    // Once a partition has ended, each side hears from the other that its own members are dead.
-    if cause == .nodeDown, let groups = action.groups { return isOver && groups.joined().contains(subject) }
-    // A process may exit because of a disk error, or answer late because of its clock.
-    if cause == .nodeDown { return hosts.contains(subject) }
-    let fault = action.fault
-    if fault is ClockFault || fault is DiskFault || fault is Damage { return false }
-    switch cause {
-    // A node that is busy or down answers late or not at all, which looks like a bad link.
-    case .linkLoss, .linkLatency: return hosts.contains(subject) || hosts.contains(node)
-    // Other nodes take over the work of the affected ones, so any node may be saturated.
-    case .cpuSaturation: return !(fault is any SidedFault) || hosts.contains(subject)
-    // Queued work takes memory.
-    case .memoryPressure: return fault is Load && hosts.contains(subject)
-    default: return false
-    }
-  }
-}
-
 extension HealingStudy {
-  func report(of scenario: Scenario) -> HealingReport {
-    HealingReport(injections: injections, incidents: incidents.map(\.told), figures: figures(of: scenario))
+  /// - Parameter wrongObservers: each time that a node began to consider a member dead that was up.
+  func report(of scenario: Scenario, _ wrongObservers: some Sequence<(node: NodeID, at: Instant)>) -> HealingReport
+  {
+    let healthy = wrongObservers.count { node, at in
+      !injections.contains { $0.from <= at && at <= $0.until + Self.aftermath && $0.hosts.contains(node) }
+    }
+    return HealingReport(
+      injections: injections, incidents: incidents.map(\.told),
+      figures: figures(of: scenario) + [Figures(.falseDeathsAtHealthy, [Double(healthy)])])
   }
 
   package func figures(of scenario: Scenario) -> [Figures] {
@@ -258,10 +181,15 @@ extension HealingStudy {
       Figures(.healRate, told.isEmpty ? [] : [100 * Double(healed.count) / Double(told.count)]),
     ]
     guard scenario.cluster.mesh?.healing != nil else { return figures }
+    let remedies = incidents.filter(\.cause.isFault).map { Double($0.told.actions.count) }
     return figures + [
       Figures(.diagnosisTime, injections.compactMap(\.diagnosed).map { Double($0.count) }),
       Figures(.falseAlarms, [Double(falseAlarms)]), Figures(.wrongActions, [Double(wrongActions)]),
       Figures(.thrash, [Double(thrash)]), Figures(.incidentsOpen, [Double(openIncidents)]),
+      Figures(.remedies, [remedies.reduce(0, +)]), Figures(.remediesPerIncident, remedies),
+      Figures(.repeatedRemedies, [Double(repeatedRemedies)]),
+      Figures(.handOvers, [Double(incidents.count { $0.handedOverAt != nil })]),
+      Figures(.handOverTime, handOverTimes.map { Double($0.count) }),
     ]
   }
 }

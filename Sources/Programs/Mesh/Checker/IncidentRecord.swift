@@ -24,6 +24,7 @@ struct IncidentRecord {
   private let names: [String]
   /// The incident as reports show it. A contained incident may still be closed.
   private(set) var told: RunSummary.Incident
+  private(set) var handedOverAt: Instant?
 
   var isOpen: Bool { told.isOpen || told.end == "contained" }
 
@@ -40,7 +41,18 @@ struct IncidentRecord {
   /// Applies an event that was reported after the diagnosis.
   mutating func take(_ event: HealingEvent) {
     switch event.kind {
-    case .diagnosed, .exhausted: break
+    case .diagnosed: break
+    case .handedOver(let reason):
+      let why =
+        switch reason {
+        case .exhausted: "no remedy is left"
+        case .harmful: "each remedy would do harm"
+        case .unanswered: "no advisor answers"
+        case .limit: "\(names[subject.index]) has reached its limit of remedies"
+        case .storm(let nodes): "\(nodes) nodes need a remedy at once"
+        }
+      handedOverAt = event.at
+      told.handedOver = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
     // Observations are reported right after the diagnosis, and again before the incident ends.
     case .observed(let observations):
       if event.at == at { told.diagnosedBy = words(observations) } else { told.closedBy = words(observations) }
@@ -52,9 +64,9 @@ struct IncidentRecord {
     case .lost: end("lost", event.at)
     case .began(let remedy, let subject, _, _):
       told.actions.append(
-        .init(atNS: event.at.nanoseconds, remedy: "\(remedy)", subject: names[subject.index]))
+        .init(atNS: event.at.nanoseconds, remedy: remedy.word, subject: names[subject.index]))
     case .ended(let remedy, let subject, let outcome):
-      let place = told.actions.lastIndex { $0.remedy == "\(remedy)" && $0.subject == names[subject.index] }
+      let place = told.actions.lastIndex { $0.remedy == remedy.word && $0.subject == names[subject.index] }
       if let place { told.actions[place].outcome = "\(outcome)" }
     }
   }
@@ -73,7 +85,8 @@ struct IncidentRecord {
       let whose = series.subject == subject ? "" : " of \(names[series.subject.index])"
       let (value, limit) = (observation.value, observation.limit)
       let side = value > limit ? "above" : value < limit ? "below" : "at"
-      return "\(series.metric)\(whose) \(figure(value)), \(side) \(figure(limit))"
+      let name = series.metric.cause == nil ? "\(series.metric)" : "failed calls"
+      return "\(name)\(whose) \(figure(value)), \(side) \(figure(limit))"
     }.joined(separator: "; ")
   }
 }

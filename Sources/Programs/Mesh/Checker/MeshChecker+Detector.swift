@@ -16,6 +16,8 @@ struct DetectorView: Sendable {
   var probe: Probe?
   /// When the node began to suspect each member. Never iterated: the order would not be deterministic.
   var suspectedAt: [NodeID: Instant] = [:]
+  /// When the last hello of each neighbor arrived, if the φ accrual detector is used.
+  var helloAt: [NodeID: Instant] = [:]
 }
 
 /// What the input of a step means for the failure detector.
@@ -36,7 +38,9 @@ extension MeshChecker {
     case .message(.packet(let packet), _):
       let me = NodeID(UInt32(process))
       guard packet.destination == me, case .membership(let message) = packet.content else { return }
-      step.told = message.updates
+      step.told =
+        message.updates.contains { $0.accuser != nil }
+        ? message.updates.map { $0.accused(by: nil) } : message.updates
       if message.form == .ack, message.initiator == me, let probe = detectors[process].probe,
         message.sequence == probe.sequence, message.target == probe.target
       {
@@ -44,6 +48,16 @@ extension MeshChecker {
       }
     default: break
     }
+  }
+
+  mutating func noteHello(_ input: Input<Mesh>, _ process: Int, _ now: Instant) {
+    if case .message(.hello, let sender) = input { detectors[process].helloAt[sender.host] = now }
+  }
+
+  /// Whether the member is a neighbor from which no hello has arrived for a round, by a clock that runs twice as fast.
+  private func isSilent(_ member: NodeID, _ settings: MeshSettings, _ process: Int, _ now: Instant) -> Bool {
+    settings.topology.contains(link: NodeID(UInt32(process)), member)
+      && now - (detectors[process].helloAt[member] ?? .zero) >= (settings.hello ?? .zero) / 2
   }
 
   /// Call this after that comparison.
@@ -147,7 +161,9 @@ extension MeshChecker {
   ) {
     let settings = program.settings.value.membership
     let hasFailed =
-      step.isPeriod && detectors[process].probe.map { $0.target == update.node && !$0.isAnswered } ?? true
+      settings.probesSuspect
+      ? step.isPeriod && detectors[process].probe.map { $0.target == update.node && !$0.isAnswered } ?? true
+      : isSilent(update.node, program.settings.value, process, now)
     let name = update.node.name
     switch update.status {
     case .alive:

@@ -16,7 +16,7 @@ package struct HealingEvent: Hashable, Sendable {
     case withdrawn(Cause, NodeID)
     case began(Remedy, NodeID, against: Cause, of: NodeID)
     case ended(Remedy, NodeID, ActionOutcome)
-    case exhausted
+    case handedOver(HandOver)
     /// A remedy was not sufficient, or a contained incident does harm again.
     case escalated
     /// The node stopped while the incident was open.
@@ -43,6 +43,7 @@ struct HealingView: Sendable {
     /// The version of the node's registry.
     var version: UInt64 = 0
     var known = VersionVector()
+    var degraded: UInt64 = 0
     /// Incidents that are not closed yet.
     var open: [(id: Incident.ID, cause: Cause, subject: NodeID)] = []
   }
@@ -56,6 +57,7 @@ struct HealingView: Sendable {
   var lessons: [Digest: Digest] = [:]
   var messages: UInt64 = 0
   var bytes: UInt64 = 0
+  var degraded: UInt64 = 0
 
   init(nodes: Int) { self.nodes = ContiguousArray(repeating: NodeView(), count: nodes) }
 
@@ -74,6 +76,12 @@ struct HealingView: Sendable {
     }
     nodes[process] = NodeView()
   }
+}
+
+// Optional chaining would copy the whole `Healing`.
+extension Mesh {
+  fileprivate var reports: [Report] { healing!.reports }
+  fileprivate var knownLessons: VersionVector { healing!.learning.lessons.known }
 }
 
 extension MeshChecker {
@@ -113,11 +121,13 @@ extension MeshChecker {
 
   /// Records what the node's control loop has reported in this step, and which lessons the node has learned.
   mutating func follow(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
-    guard let reports = program.healing?.reports else { return }
     healing.isOn = true
-    for report in reports { note(report, process, now) }
-    if let known = program.healing?.learning.lessons.known, known != healing.nodes[process].known {
-      healing.nodes[process].known = known
+    for report in program.reports { note(report, process, now) }
+    if let degraded = program.dependencies?.value.degraded {
+      healing.degraded += degraded - exchange(&healing.nodes[process].degraded, with: degraded)
+    }
+    if program.knownLessons != healing.nodes[process].known {
+      healing.nodes[process].known = program.knownLessons
       compareLessons(program, process, now)
     }
   }
@@ -160,7 +170,7 @@ extension MeshChecker {
       add(id, .began(remedy, subject, against: incident.cause, of: incident.subject))
     case .ended(_, let remedy, let subject, let outcome, let id): add(id, .ended(remedy, subject, outcome))
     case .observed(let id, let observations): add(id, .observed(observations))
-    case .exhausted(let id): add(id, .exhausted)
+    case .handedOver(let id, let reason): add(id, .handedOver(reason))
     case .escalated(let id, _): add(id, .escalated)
     case .checked, .changedMode, .threshold: break
     }

@@ -19,12 +19,13 @@ extension MeshChecker: ProgramChecker {
         ? [
           Figures(.lessonsMissing, [Double(lessonsMissing(live))]),
           Figures(.healingMessages, [Double(healingMessages)]),
+          Figures(.degradedAnswers, [Double(healing.degraded)]),
           Figures(.healingBytes, [Double(healingBytes)]),
         ] : [])
   }
 
   package func healing(in scenario: Scenario, _ recording: Recording, until end: Instant) -> HealingReport? {
-    HealingStudy(scenario, recording, until: end, healingEvents).report(of: scenario)
+    HealingStudy(scenario, recording, until: end, healingEvents).report(of: scenario, wrongObservers)
   }
 
   /// A node that is up but outside the healed core may be unreachable.

@@ -36,7 +36,6 @@ extension MeshChecker {
   mutating func survey(
     _ effects: borrowing Effects<Mesh>, _ program: borrowing Mesh, _ process: Int, _ now: Instant
   ) {
-    let settings = program.settings.value
     let me = NodeID(UInt32(process))
     var strangers: [NodeID] = []
     var usurped: [RequestID] = []
@@ -44,7 +43,7 @@ extension MeshChecker {
     effects.items.lendEach { effect in
       switch effect {
       case .send(let message, let peer, _, _):
-        if !settings.topology.contains(link: me, peer.host) { strangers.append(peer.host) }
+        if !program.settings.value.topology.contains(link: me, peer.host) { strangers.append(peer.host) }
         if message.isOfHealing { healing.count(message) }
         guard case .packet(let packet) = message, case .answer(let request) = packet.content, packet.source == me,
           // An answer with more hops is only forwarded here. It was recorded when it was first sent.

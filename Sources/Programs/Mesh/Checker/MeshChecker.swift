@@ -20,8 +20,9 @@ public struct MeshChecker: Checker {
   var step = DetectorInput()
   /// For each crash, the time until the first node considered the member suspect or dead.
   package private(set) var detections: [Nanoseconds] = []
-  /// The number of times that a node began to consider a member dead that was up.
-  package private(set) var falseDeaths: UInt64 = 0
+  /// Each time that a node began to consider a member dead that was up.
+  private(set) var wrongObservers: ContiguousArray<(node: NodeID, at: Instant)> = []
+  package var falseDeaths: UInt64 { UInt64(wrongObservers.count) }
   public private(set) var violations: [Violation] = []
 
   private struct Truth {
@@ -63,12 +64,13 @@ public struct MeshChecker: Checker {
     if case .started = input { rise(process, now) }
     truths[process].incarnation = max(truths[process].incarnation, program.members.incarnation)
     hear(input, process)
+    if program.settings.value.phi != nil { noteHello(input, process, now) }
     if program.members.deviations != views[process].deviations { compare(program, process, now) }
     checkDetector(effects, program, process, now)
     take(input, program, process)
     if !effects.items.isEmpty { survey(effects, program, process, now) }
     if program.registry.version != healing.nodes[process].version { compareRegistry(program, process, now) }
-    if program.healing != nil { follow(program, process, now) }
+    if program.hasHealed { follow(program, process, now) }
   }
 
   public mutating func observeCrash(process: Int, at now: Instant) {
@@ -189,7 +191,9 @@ public struct MeshChecker: Checker {
         \(update.status) without a higher incarnation.
         """)
     }
-    if update.status == .dead, former?.status != .dead, truths[member].isUp { falseDeaths += 1 }
+    if update.status == .dead, former?.status != .dead, truths[member].isUp {
+      wrongObservers.append((NodeID(UInt32(process)), now))
+    }
     if update.status != former?.status ?? .alive { note(update.status, of: member, at: process, now) }
   }
 }

@@ -17,7 +17,7 @@ package enum MeshInvariant {
   /// What a node believes about another one is replaced only by a claim that overrides it, and by every such claim that
   /// the node receives (SWIM, section 4.2).
   package static let laterClaimsWin: StaticText = "later-claims-win"
-  /// A node suspects a member only if its own probe of the member has failed, or if it received the suspicion from
+  /// A node suspects a member only if its own probe of the member has failed (with `phi`: if the member's hellos are missing), or if it received the suspicion from
   /// another node (SWIM, section 3.1).
   package static let suspicionNeedsFailedProbe: StaticText = "suspicion-needs-failed-probe"
   /// Unless a node learns of a death from others, it declares a member dead only after it has suspected it for the

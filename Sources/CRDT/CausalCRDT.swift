@@ -1,0 +1,92 @@
+/// A CRDT that consists of entries, and of the dots of all entries that it has ever known. An entry whose dot is known and that is not
+/// there was removed, so that a removal leaves nothing behind (Almeida et al., section 7). Such types can be values of an `ORMap`.
+///
+/// The requirements are for the types of this module. Changing `store` or `context` directly breaks the laws.
+public protocol CausalCRDT: CRDT {
+  associatedtype Store: DotStore
+  var store: Store { get set }
+  var context: CausalContext { get set }
+
+  /// The entries that `collect` forgets, if these dots are stable.
+  func garbage(stable: CausalContext) -> Store
+}
+
+extension CausalCRDT {
+  @inlinable init(_ store: Store, _ context: CausalContext) {
+    self.init()
+    (self.store, self.context) = (store, context)
+  }
+
+  @discardableResult
+  @inlinable public mutating func merge(_ other: Self) -> Bool {
+    guard !other.context.isEmpty else { return false }
+    let hasChanged = store.merge(other.store, known: context, knownThere: other.context)
+    return context.merge(other.context) || hasChanged
+  }
+
+  /// Removes all that this replica knows. Concurrent changes stay.
+  ///
+  /// - Returns: the delta.
+  @discardableResult
+  @inlinable public mutating func removeAll() -> Self { Self(Store(), exchange(&store, with: Store()).dots) }
+
+  @inlinable public func garbage(stable: CausalContext) -> Store { Store() }
+
+  @discardableResult
+  @inlinable public mutating func collect(stable: Self) -> Self {
+    let delta = Self(Store(), garbage(stable: stable.context).dots)
+    merge(delta)
+    return delta
+  }
+
+  @inlinable public func encodeDigest(into writer: inout WireWriter) {
+    encodeHash(into: &writer)
+    context.encode(into: &writer)
+  }
+
+  /// Has the entries that the other replica does not know, and the dots of all that were removed.
+  @inlinable public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {
+    let (isEqual, knownThere) = (try hasHash(in: &reader), try CausalContext.decode(from: &reader))
+    guard !isEqual else { return Self() }
+    let missing = store.entries(missingFrom: knownThere)
+    return Self(missing, context.subtracting(store.dots).merged(with: missing.dots))
+  }
+
+  @inlinable public var wireSize: Int { store.wireSize + context.wireSize }
+
+  @inlinable public func encode(into writer: inout WireWriter) {
+    store.encode(into: &writer)
+    context.encode(into: &writer)
+  }
+
+  @inlinable public static func decode(from reader: inout WireReader) throws(WireError) -> Self {
+    let position = reader.position
+    let value = Self(try Store.decode(from: &reader), try CausalContext.decode(from: &reader))
+    guard value.store.entries(missingFrom: value.context).isEmpty else {
+      throw WireError(position: position, expected: "entries with dots that are known")
+    }
+    return value
+  }
+
+  @inlinable public func fold(into digest: inout Digest) {
+    store.fold(into: &digest)
+    context.fold(into: &digest)
+  }
+
+  /// Replaces the entries of a key with one new entry, so that repeated changes take no extra memory. Returns the delta.
+  @inlinable mutating func replace<Key, Value>(_ key: Key, with value: Value, by replica: ReplicaID) -> Self
+  where Store == DotMap<Key, DotValues<Value>> {
+    let dot = context.next(replica)
+    var delta = Self(Store(), store[key].dots)
+    delta.context.insert(dot)
+    delta.store[key] = DotValues(dot, value)
+    store[key] = delta.store[key]
+    return delta
+  }
+
+  /// Removes the entries of a key. Returns the delta.
+  @inlinable mutating func erase<Key, Nested>(_ key: Key) -> Self where Store == DotMap<Key, Nested> {
+    defer { store[key] = Nested() }
+    return Self(Store(), store[key].dots)
+  }
+}

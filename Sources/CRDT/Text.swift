@@ -1,0 +1,43 @@
+/// A text that replicas edit concurrently. Indices count Unicode scalars, as `String.unicodeScalars` does.
+///
+/// Each character has a position that never changes and that sorts between those of its neighbors at the time of its insertion, as in
+/// Logoot (Weiss, Urso and Molli, 2009). A removed character therefore leaves no tombstone, and an edit can be merged however late it
+/// arrives. Passages that two replicas type from left to right at the same place are not interleaved.
+///
+///     var text = Text()
+///     text.insert("Hello world", at: 0, by: replica)
+///     text.remove(5..<11)
+public struct Text: CausalCRDT, CustomStringConvertible {
+  public var store = TextRuns()
+  public var context = CausalContext()
+
+  public init() {}
+
+  /// The number of Unicode scalars.
+  public var count: Int { store.count }
+
+  /// The text.
+  public var description: String { String(String.UnicodeScalarView(store.runs.lazy.flatMap(\.scalars))) }
+
+  /// - Returns: the delta; the bottom value if `text` is empty.
+  /// - Precondition: `index` is from 0 to `count`.
+  @discardableResult
+  public mutating func insert(_ text: String, at index: Int, by replica: ReplicaID) -> Text {
+    precondition(index >= 0 && index <= count, "an index within the text")
+    let scalars = ContiguousArray(text.unicodeScalars)
+    guard !scalars.isEmpty else { return Text() }
+    let run = store.insert(scalars, at: index, from: context.next(replica, count: scalars.count))
+    var delta = Text()
+    delta.store.append(run)
+    delta.context.insert(run.span)
+    return delta
+  }
+
+  /// - Returns: the delta; the bottom value if `range` is empty.
+  /// - Precondition: `range` is within `0..<count`.
+  @discardableResult
+  public mutating func remove(_ range: Range<Int>) -> Text {
+    precondition(range.lowerBound >= 0 && range.upperBound <= count, "a range within the text")
+    return Text(TextRuns(), store.remove(range))
+  }
+}

@@ -1,0 +1,105 @@
+/// One step of a character's position. Positions are compared step by step, and a position comes before those that extend it.
+struct TextStep: Hashable, Comparable, Sendable {
+  let replica: ReplicaID
+  /// The number of a dot. It is negative for a character that was put before the replica's earlier ones at this depth.
+  let number: Int64
+  /// Stands for the place just before the character, where there is none.
+  var isGap = false
+
+  static func < (left: TextStep, right: TextStep) -> Bool {
+    (left.replica, left.number, left.isGap ? 0 : 1) < (right.replica, right.number, right.isGap ? 0 : 1)
+  }
+}
+
+/// Neighboring characters whose positions differ only in their last numbers, which are consecutive.
+struct TextRun: Hashable, Sendable {
+  /// All steps but the last.
+  let parent: ContiguousArray<TextStep>
+  let replica: ReplicaID
+  /// The number of the first character.
+  var first: Int64
+  var scalars: ContiguousArray<Unicode.Scalar>
+
+  var count: Int { scalars.count }
+  var last: Int64 { first + Int64(count) - 1 }
+
+  var span: CausalContext.Span { span(of: 0..<count) }
+
+  func span(of range: Range<Int>) -> CausalContext.Span {
+    let ends = ((first + Int64(range.lowerBound)).magnitude, (first + Int64(range.upperBound) - 1).magnitude)
+    return CausalContext.Span(replica: replica, first: min(ends.0, ends.1), last: max(ends.0, ends.1))
+  }
+
+  subscript(range: Range<Int>) -> TextRun {
+    guard range.count < count else { return self }
+    return TextRun(
+      parent: parent, replica: replica, first: first + Int64(range.lowerBound),
+      scalars: ContiguousArray(scalars[range]))
+  }
+
+  func position(_ index: Int) -> TextPosition {
+    TextPosition(parent: parent, own: TextStep(replica: replica, number: first + Int64(index)))
+  }
+
+  func isContinued(by next: TextRun) -> Bool {
+    last + 1 == next.first && replica == next.replica && parent == next.parent
+  }
+
+  /// The number of characters before a position.
+  func count(before other: TextPosition) -> Int {
+    (0..<count).partitioningIndex { !position($0).lexicographicallyPrecedes(other) }
+  }
+
+  /// Calls `body` with each part whose dots the context lacks, from left to right.
+  func parts(missingFrom context: CausalContext, _ body: (TextRun) -> Void) {
+    guard first < 0 else {
+      return context.gaps(in: span) { body(self[Int(Int64($0.first) - first)..<Int(Int64($0.last) - first + 1)]) }
+    }
+    var gaps: [CausalContext.Span] = []
+    context.gaps(in: span) { gaps.append($0) }
+    for gap in gaps.reversed() { body(self[Int(-Int64(gap.last) - first)..<Int(-Int64(gap.first) - first + 1)]) }
+  }
+}
+
+/// The position of one character.
+struct TextPosition: RandomAccessCollection {
+  let parent: ContiguousArray<TextStep>
+  let own: TextStep
+
+  var startIndex: Int { 0 }
+  var endIndex: Int { parent.count + 1 }
+  subscript(depth: Int) -> TextStep { depth < parent.count ? parent[depth] : own }
+
+  /// The number of steps with which both positions begin.
+  func sharedSteps(with other: TextPosition) -> Int {
+    let most = Swift.min(count, other.count)
+    return (0..<most).first { self[$0] != other[$0] } ?? most
+  }
+
+  /// Where a replica's new characters go, between two neighbors; nil stands for an end of the text.
+  ///
+  /// A replica's new number is higher than all of its earlier ones. If a neighbor's position has a step of the same replica, the new
+  /// characters can therefore be its siblings, and positions do not get longer while somebody types and corrects (Weidner,
+  /// "position-strings", 2023).
+  ///
+  /// - Returns: the parent, and whether the numbers have to be negative.
+  static func place(between left: TextPosition?, and right: TextPosition?, for replica: ReplicaID)
+    -> (parent: ContiguousArray<TextStep>, isBefore: Bool)
+  {
+    let shared = right.flatMap { left?.sharedSteps(with: $0) } ?? 0
+    for (neighbor, other, isBefore) in [(left, right, false), (right, left, true)] {
+      guard let neighbor else { continue }
+      // After the left neighbor, a sibling of a lower replica's step will do too. A restarted replica thus adds no step.
+      func isSibling(_ step: TextStep) -> Bool { isBefore ? step.replica == replica : step.replica <= replica }
+      // If that also holds for the other neighbor, a further sibling would not lie between the two.
+      let isInside = other.map { shared < $0.count && isSibling($0[shared]) } ?? false
+      if let depth = neighbor.dropFirst(isInside ? shared + 1 : shared).firstIndex(where: isSibling) {
+        return (
+          depth == neighbor.parent.count ? neighbor.parent : ContiguousArray(neighbor.prefix(depth)), isBefore
+        )
+      }
+    }
+    guard let right, shared == left?.count ?? 0 else { return (left.map(ContiguousArray.init) ?? [], false) }
+    return (right.parent + [TextStep(replica: right.own.replica, number: right.own.number, isGap: true)], false)
+  }
+}

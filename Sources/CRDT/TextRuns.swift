@@ -1,0 +1,202 @@
+/// The characters of a `Text`.
+public struct TextRuns: DotStore {
+  /// In ascending order of positions. No run is empty, and none continues the one before it.
+  private(set) var runs: ContiguousArray<TextRun> = []
+  private(set) var count = 0
+  /// The run of the last edit, and the index of its first character. The next edit is usually close to it.
+  private var cursor = (run: 0, start: 0)
+
+  public init() {}
+
+  public static func == (left: TextRuns, right: TextRuns) -> Bool { left.runs == right.runs }
+  public func hash(into hasher: inout Hasher) { hasher.combine(runs) }
+
+  public var isEmpty: Bool { runs.isEmpty }
+  public var dots: CausalContext { CausalContext(runs.lazy.map(\.span)) }
+
+  /// - Precondition: the run comes after all others.
+  mutating func append(_ run: TextRun) {
+    count += run.count
+    guard runs.last?.isContinued(by: run) == true else { return runs.append(run) }
+    runs[runs.count - 1].scalars += run.scalars
+  }
+
+  // MARK: Local edits
+
+  /// Moves the cursor to the run with the character at `index`, and returns the character's index in that run.
+  private mutating func seek(_ index: Int) -> Int {
+    while cursor.start > index { cursor = (cursor.run - 1, cursor.start - runs[cursor.run - 1].count) }
+    while cursor.start + runs[cursor.run].count <= index {
+      cursor = (cursor.run + 1, cursor.start + runs[cursor.run].count)
+    }
+    return index - cursor.start
+  }
+
+  private mutating func position(at index: Int) -> TextPosition? {
+    guard index >= 0, index < count else { return nil }
+    let offset = seek(index)
+    return runs[cursor.run].position(offset)
+  }
+
+  /// Splits the cursor's run before `offset`, if that is within it.
+  private mutating func split(before offset: Int) {
+    let length = runs[cursor.run].count
+    guard offset < length else { return }
+    runs.insert(runs[cursor.run][offset..<length], at: cursor.run + 1)
+    runs[cursor.run].scalars.removeLast(length - offset)
+  }
+
+  /// - Parameter dot: the first of the dots that the characters get.
+  mutating func insert(_ scalars: ContiguousArray<Unicode.Scalar>, at index: Int, from dot: Dot) -> TextRun {
+    let right = position(at: index)
+    let (parent, isBefore) = TextPosition.place(between: position(at: index - 1), and: right, for: dot.replica)
+    let first = isBefore ? -(Int64(dot.number) + Int64(scalars.count) - 1) : Int64(dot.number)
+    let run = TextRun(parent: parent, replica: dot.replica, first: first, scalars: scalars)
+    count += run.count
+    if index > 0 { split(before: index - cursor.start) }
+    if index > 0, runs[cursor.run].isContinued(by: run) {
+      runs[cursor.run].scalars += scalars
+    } else {
+      runs.insert(run, at: index > 0 ? cursor.run + 1 : 0)
+      if isBefore { joinWithNext(index > 0 ? cursor.run + 1 : 0) }
+    }
+    return run
+  }
+
+  /// Returns the dots of the removed characters.
+  mutating func remove(_ range: Range<Int>) -> CausalContext {
+    var (dots, left) = (CausalContext(), range.count)
+    while left > 0 {
+      let offset = seek(range.lowerBound)
+      let (place, length) = (cursor.run, min(left, runs[cursor.run].count - offset))
+      dots.insert(runs[place].span(of: offset..<offset + length))
+      (left, count) = (left - length, count - length)
+      if offset > 0 {
+        split(before: offset + length)
+        runs[place].scalars.removeLast(length)
+      } else if length < runs[place].count {
+        runs[place].scalars.removeFirst(length)
+        runs[place].first += Int64(length)
+      } else {
+        runs.remove(at: place)
+        guard place > 0 else { continue }
+        cursor = (place - 1, cursor.start - runs[place - 1].count)
+        joinWithNext(place - 1)
+      }
+    }
+    return dots
+  }
+
+  private mutating func joinWithNext(_ place: Int) {
+    guard place + 1 < runs.count, runs[place].isContinued(by: runs[place + 1]) else { return }
+    let next = runs.remove(at: place + 1)
+    runs[place].scalars += next.scalars
+  }
+
+  // MARK: Merging
+
+  public func entries(missingFrom context: CausalContext) -> TextRuns {
+    var missing = TextRuns()
+    for run in runs { run.parts(missingFrom: context) { missing.append($0) } }
+    return missing
+  }
+
+  public mutating func merge(_ other: TextRuns, known: CausalContext, knownThere: CausalContext) -> Bool {
+    let (before, removed) = (count, knownThere.subtracting(other.dots))
+    if !removed.isEmpty { self = entries(missingFrom: removed) }
+    let new = other.entries(missingFrom: known)
+    guard !new.isEmpty else { return count != before }
+    var (mine, theirs) = (runs[...], new.runs[...])
+    self = TextRuns()
+    while let next = theirs.first {
+      let start = next.position(0)
+      let end = mine.indices.partitioningIndex { !mine[$0].position(0).lexicographicallyPrecedes(start) }
+      if end > mine.startIndex {
+        for run in mine[..<(end - 1)] { append(run) }
+        // The other side's next character may lie within the last of these runs.
+        let run = mine[end - 1]
+        let length = run.count(before: start)
+        append(run[0..<length])
+        if length < run.count { mine[end - 1] = run[length..<run.count] }
+        mine = mine[(length < run.count ? end - 1 : end)...]
+      }
+      swap(&mine, &theirs)
+    }
+    for run in mine { append(run) }
+    return true
+  }
+}
+
+/// The encoding has the replicas, then for each run the steps in which it differs from the one before, and then the whole text.
+extension TextRuns {
+  /// The most steps of all positions together. Runs share steps in the encoding but not in memory, so that a few bytes could
+  /// otherwise take any amount of it.
+  private static let stepLimit = 1 << 26
+
+  public func encode(into writer: inout WireWriter) {
+    var replicas: Set<ReplicaID> = []
+    var added: [(shared: Int, steps: Slice<TextPosition>)] = []
+    for (place, run) in runs.enumerated() {
+      let position = run.position(0)
+      let shared = place > 0 ? runs[place - 1].position(runs[place - 1].count - 1).sharedSteps(with: position) : 0
+      added.append((shared, position[shared...]))
+      for step in position[shared...] { replicas.insert(step.replica) }
+    }
+    let sorted = replicas.sorted()
+    writer.write(varint: sorted.count)
+    for replica in sorted { replica.encode(into: &writer) }
+    writer.write(varint: runs.count)
+    for (run, (shared, steps)) in zip(runs, added) {
+      writer.write(varint: shared)
+      writer.write(varint: steps.count)
+      for step in steps {
+        writer.write(varint: sorted.indices.partitioningIndex { sorted[$0] >= step.replica })
+        writer.write(varint: step.number.magnitude << 2 | (step.number < 0 ? 2 : 0) | (step.isGap ? 1 : 0))
+      }
+      writer.write(varint: run.count)
+    }
+    String(String.UnicodeScalarView(runs.lazy.flatMap(\.scalars))).encode(into: &writer)
+  }
+
+  public static func decode(from reader: inout WireReader) throws(WireError) -> TextRuns {
+    let replicas = try (0..<reader.count()).map { _ throws(WireError) in try ReplicaID.decode(from: &reader) }
+    var shapes: [(position: TextPosition, count: Int)] = []
+    var (previous, steps) = (ContiguousArray<TextStep>(), 0)
+    for _ in 0..<(try reader.count()) {
+      let start = reader.position
+      var path = ContiguousArray(
+        previous.prefix(Int(try reader.varint(in: 0...UInt64(previous.count), "steps of the position before"))))
+      for _ in 0..<(try reader.count()) { path.append(try step(of: replicas, &reader)) }
+      let length = try reader.count()
+      steps += path.count
+      guard steps <= stepLimit else { throw WireError(position: start, expected: "at most 2²⁶ steps in all") }
+      guard previous.lexicographicallyPrecedes(path), let own = path.popLast(), !own.isGap, length > 0,
+        own.number > 0 || own.number + Int64(length) <= 0
+      else { throw WireError(position: start, expected: "characters after those before") }
+      shapes.append((TextPosition(parent: path, own: own), length))
+      previous = path + [TextStep(replica: own.replica, number: own.number + Int64(length) - 1)]
+    }
+    let start = reader.position
+    var (text, store) = (ContiguousArray(try String.decode(from: &reader).unicodeScalars)[...], TextRuns())
+    guard text.count == shapes.reduce(0, { $0 + $1.count }) else {
+      throw WireError(position: start, expected: "one character for each position")
+    }
+    for (position, count) in shapes {
+      store.append(
+        TextRun(
+          parent: position.parent, replica: position.own.replica, first: position.own.number,
+          scalars: ContiguousArray(text.prefix(count))))
+      text = text.dropFirst(count)
+    }
+    return store
+  }
+
+  private static func step(of replicas: [ReplicaID], _ reader: inout WireReader) throws(WireError) -> TextStep {
+    let start = reader.position
+    let index = Int(try reader.varint(in: 0...UInt64(Int32.max), "a listed replica"))
+    guard index < replicas.count else { throw WireError(position: start, expected: "a listed replica") }
+    let word = try reader.varint(in: 4...(Dot.highest << 2 | 3), "a number from 1 to 2⁶⁰")
+    return TextStep(
+      replica: replicas[index], number: Int64(word >> 2) * (word & 2 == 0 ? 1 : -1), isGap: word & 1 == 1)
+  }
+}

@@ -1,0 +1,139 @@
+import ControlLoop
+import Node
+import Primitives
+
+/// The owner of a key looks up the upstream nodes, fetches the key's data from one, does the work, and writes a record.
+extension Mesh {
+  mutating func fetch(for job: Dependencies.Job, at now: Instant, _ effects: inout Effects<Mesh>) {
+    guard let upstream = dependencies!.value.nextUpstream, !dependencies!.value.cached.contains(job.operation.key)
+    else {
+      return admit(job, at: now, &effects)
+    }
+    // A node that does not wait for the name service uses the expired addresses (as in RFC 8767).
+    if now >= dependencies!.value.addressesExpire, let names = dependencies!.value.health(of: .nameService),
+      !names.isSkipped
+    {
+      return call(names.target, for: job, at: now, &effects)
+    }
+    dependencies!.value.fetches += 1
+    guard upstream.isSkipped else { return call(upstream.target, for: job, at: now, &effects) }
+    dependencies!.value.degrading.insert(job.request)
+    admit(job, at: now, &effects)
+  }
+
+  /// - Returns: whether the answer waits for the disk.
+  mutating func log(_ job: Dependencies.Job, at now: Instant, _ effects: inout Effects<Mesh>) -> Bool {
+    guard let disk = dependencies?.value.health(of: .disk) else { return false }
+    if disk.isSkipped { dependencies!.value.degrading.insert(job.request) }
+    call(disk.target, for: disk.isSkipped ? nil : job, at: now, &effects)
+    return !disk.isSkipped
+  }
+
+  /// Gives the loop the share of failed calls, and calls each dependency once, so that one without requests is measured too.
+  mutating func observeDependencies(at now: Instant, _ effects: inout Effects<Mesh>) {
+    for health in dependencies?.value.health ?? [] {
+      if health.ended > 0 {
+        healing!.loop.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
+      }
+      dependencies!.value.change(health.target) { ($0.ended, $0.failed) = (0, 0) }
+      call(health.target, for: nil, at: now, &effects)
+    }
+  }
+
+  // MARK: Calls
+
+  private mutating func call(
+    _ target: Dependencies.Target, for job: Dependencies.Job?, at now: Instant, _ effects: inout Effects<Mesh>
+  ) {
+    let (number, timeout) = (dependencies!.value.nextCall, dependencies!.value.settings.timeout)
+    dependencies!.value.nextCall += 1
+    dependencies!.value.calls.append(
+      Dependencies.Call(number: number, target: target, due: now + timeout, job: job))
+    if dependencies!.value.calls.count == 1 { effects.append(.setTimer(Self.dependencyTimer, after: timeout)) }
+    if target.metric == .disk {
+      syncLog(&effects)
+    } else if target.subject == id {
+      receive(.result(number), from: id, at: now, &effects)
+    } else {
+      send(.dependency(.call(number)), to: target.subject, &effects)
+    }
+  }
+
+  mutating func receive(
+    _ message: DependencyMessage, from source: NodeID, at now: Instant, _ effects: inout Effects<Mesh>
+  ) {
+    switch message {
+    case .call(let number): send(.dependency(.result(number)), to: source, &effects)
+    case .result(let number):
+      endCalls(succeeded: true, at: now, &effects) {
+        $0.number == number && $0.target.subject == source && $0.target.metric != .disk
+      }
+    case .failed(let request): settle(request, .dependencyFailed, &effects)
+    }
+  }
+
+  mutating func callsTimedOut(at now: Instant, _ effects: inout Effects<Mesh>) {
+    endCalls(succeeded: false, at: now, &effects) { $0.due <= now }
+    guard let next = dependencies!.value.calls.first else { return }
+    effects.append(.setTimer(Self.dependencyTimer, after: next.due - now))
+  }
+
+  private mutating func endCalls(
+    succeeded: Bool, at now: Instant, _ effects: inout Effects<Mesh>, where isOver: (Dependencies.Call) -> Bool
+  ) {
+    guard let ended = dependencies?.value.calls.filter(isOver) else { return }
+    dependencies!.value.calls.removeAll(where: isOver)
+    for call in ended {
+      dependencies!.value.change(call.target) {
+        ($0.ended, $0.failed) = ($0.ended + 1, $0.failed + (succeeded ? 0 : 1))
+      }
+      if succeeded, call.target.metric == .nameService {
+        dependencies!.value.addressesExpire = now + dependencies!.value.settings.timeToLive
+      }
+      guard let job = call.job else { continue }
+      guard succeeded else {
+        serving.noteFailure(wasServed: call.target.metric == .disk)
+        tell(job.source, of: job.request, .dependencyFailed, &effects)
+        continue
+      }
+      switch call.target.metric {
+      case .nameService: fetch(for: job, at: now, &effects)
+      case .upstream:
+        cache(job.operation.key, &effects)
+        admit(job, at: now, &effects)
+      default: tell(job.source, of: job.request, .served(by: id), &effects)
+      }
+    }
+  }
+
+  // MARK: The cache and the disk
+
+  private mutating func cache(_ key: UInt64, _ effects: inout Effects<Mesh>) {
+    let settings = dependencies!.value.settings
+    guard dependencies!.value.cacheBytes + settings.entry <= settings.cache else { return }
+    dependencies!.value.cached.insert(key)
+    effects.append(.retain(bytes: dependencies!.value.cacheBytes))
+  }
+
+  mutating func clearCache(_ effects: inout Effects<Mesh>) {
+    dependencies?.value.cached = []
+    effects.append(.retain(bytes: 0))
+  }
+
+  /// One sync is in flight at a time, and covers all requests so far. Nothing reads the records, so only the last one is kept.
+  private mutating func syncLog(_ effects: inout Effects<Mesh>) {
+    guard dependencies!.value.sync == nil, healing?.restart?.write == nil else { return }
+    writes += 1
+    dependencies!.value.sync = (WriteToken(writes), dependencies!.value.nextCall)
+    effects.append(.truncate(MeshRecord.restartFile, keeping: healing?.lastRestart == nil ? 0 : 1))
+    effects.append(.append(.requests(upTo: dependencies!.value.nextCall), to: MeshRecord.restartFile))
+    effects.append(.sync(WriteToken(writes), directory: false))
+  }
+
+  mutating func logWasWritten(_ token: WriteToken, at now: Instant, _ effects: inout Effects<Mesh>) {
+    guard let sync = dependencies?.value.sync, sync.token <= token else { return }
+    dependencies!.value.sync = nil
+    endCalls(succeeded: true, at: now, &effects) { $0.target.metric == .disk && $0.number < sync.before }
+    if dependencies!.value.calls.contains(where: { $0.target.metric == .disk }) { syncLog(&effects) }
+  }
+}

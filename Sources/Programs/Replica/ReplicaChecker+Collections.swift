@@ -1,0 +1,86 @@
+import Primitives
+import Replication
+
+/// What the collections of tombstones have done.
+struct CollectionsView: Sendable {
+  /// The indices of the removals that were forgotten.
+  var collected: Set<Int> = []
+  var evictions = 0
+  /// The slots that have read differently than without collection.
+  var changed: Set<Slot> = []
+}
+
+/// Judges garbage collection by the whole history, which no replica knows.
+extension ReplicaChecker {
+  /// Records a change that no client has asked for, and checks that the tombstones that it forgets are stable.
+  mutating func noteCollection(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
+    guard let dot = newChange(of: program, process, now) else { return }
+    let past = views[process].known
+    let forgotten = views[process].values.tombstones.subtracting(SharedValues(program.objects).tombstones)
+    var change = SharedHistory.Change(dot: dot, past: past, at: now)
+    change.replaced = history.left(in: past).remembered.filter {
+      forgotten.contains(history.changes[$0].entry!.slot)
+    }
+    let dots = change.replaced.map { history.changes[$0].dot }
+    change.evicted = (0..<nodes).filter { $0 != process && !hasConfirmed($0, dots, to: past) }.map {
+      NodeID(UInt32($0))
+    }
+    history.append(change)
+    collections.collected.formUnion(change.replaced.filter { history.changes[$0].entry?.value == nil })
+    collections.evictions += change.evicted.count
+    guard let member = change.evicted.first, let youngest = change.replaced.max() else { return }
+    // A node's clock may run up to twice as fast as the simulation's.
+    let hasWaited = program.settings.replication.evictAfter.map { now - history.changes[youngest].at >= $0 / 2 }
+    guard hasWaited != true || change.evicted.count * 2 >= nodes else { return }
+    record(
+      ReplicaInvariant.collectionIsStable, process, now,
+      """
+      n\(process + 1) forgot the tombstone of \(history.changes[youngest].entry!.slot.words), although \(member.name) \
+      had not stored it, or had changes from before that n\(process + 1) lacked. It was not allowed to evict that member.
+      """)
+  }
+
+  /// Whether a node has stored these changes, and all that it made without knowing them is in `known`. Changes of a node that has lost
+  /// its disk may be gone, so that nobody can wait for them.
+  private func hasConfirmed(_ node: Int, _ dots: [Dot], to known: VersionVector) -> Bool {
+    let stored = views[node].everDurable
+    guard dots.allSatisfy(stored.contains) else { return false }
+    return views[node].hasLostDisk
+      || !history.changes.contains { change in
+        change.dot.replica.node.index == node && !known.contains(change.dot) && stored.contains(change.dot)
+          && !dots.allSatisfy(change.past.contains)
+      }
+  }
+
+  mutating func compare(
+    _ found: SharedValues, withoutCollection expected: SharedValues, knowing known: VersionVector, _ process: Int,
+    _ now: Instant
+  ) {
+    for slot in found.slots(differingFrom: expected) {
+      guard hasLateChange(slot, in: known) else {
+        return record(
+          ReplicaInvariant.collectionKeepsValues, process, now,
+          "Since a tombstone was forgotten, \(found.words(slot, insteadOf: expected)) on n\(process + 1).")
+      }
+      collections.changed.insert(slot)
+    }
+  }
+
+  /// Whether a member has changed the slot without knowing what a collection forgot there, and was evicted from that collection or has lost its disk.
+  private func hasLateChange(_ slot: Slot, in known: VersionVector) -> Bool {
+    let changes = history.indices(in: known).map { history.changes[$0] }
+    func entries(of change: SharedHistory.Change) -> [Dot] {
+      change.replaced.filter { history.changes[$0].entry?.slot == slot }.map { history.changes[$0].dot }
+    }
+    return changes.contains { collection in
+      let forgotten = collection.operation == nil ? entries(of: collection) : []
+      return !forgotten.isEmpty
+        && changes.contains { late in
+          let author = late.dot.replica.node
+          return late.operation != nil && (late.entry?.slot == slot || !entries(of: late).isEmpty)
+            && !collection.past.contains(late.dot) && !forgotten.allSatisfy(late.past.contains)
+            && (collection.evicted.contains(author) || views[author.index].hasLostDisk)
+        }
+    }
+  }
+}

@@ -1,0 +1,115 @@
+import Replication
+
+/// A part of a shared object that has a value of its own: an element, a key, a register or a character.
+struct Slot: Hashable, Comparable, Sendable {
+  let object: SharedObject
+  var key: UInt64 = 0
+  var element: UInt64 = 0
+
+  static func < (left: Slot, right: Slot) -> Bool {
+    (left.object.number, left.key, left.element) < (right.object.number, right.key, right.element)
+  }
+
+  /// Such as `the set`.
+  var container: String { object == .nested ? "the set under key \(key)" : "the \(object.rawValue)" }
+
+  /// Such as `element 3 of the set`.
+  var words: String {
+    switch object {
+    case .register, .multiValue: container
+    case .map: "key \(key) of the map"
+    case .text: "character '\(Unicode.Scalar(UInt32(element)) ?? "?")' of the text"
+    default: "element \(element) of \(container)"
+    }
+  }
+}
+
+extension SharedSet {
+  func slot(_ element: UInt64) -> Slot {
+    switch self {
+    case .growOnly: Slot(object: .growOnlySet, element: element)
+    case .twoPhase: Slot(object: .twoPhaseSet, element: element)
+    case .removeWins: Slot(object: .removeWinsSet, element: element)
+    case .nested(let key): Slot(object: .nested, key: key, element: element)
+    }
+  }
+}
+
+/// What can be read from the shared objects, in a form that both the objects and their specifications can produce.
+struct SharedValues: Sendable {
+  var counter: UInt64 = 0
+  var balance: Int64 = 0
+  /// The values of each slot that has any, in ascending order. An element or a character has none, and is only listed.
+  var slots: [Slot: [UInt64]] = [:]
+  var tombstones: Set<Slot> = []
+  /// The specifications leave the order of concurrent insertions open, and do not set this.
+  var text: [Unicode.Scalar] = []
+
+  init() {}
+
+  init(_ objects: SharedObjects) {
+    (counter, balance) = (objects.counter.value, objects.balance.value)
+    text = Array(objects.text.description.unicodeScalars)
+    let sets =
+      [(SharedSet.growOnly, objects.growOnlySet.elements, []), (.twoPhase, objects.twoPhaseSet.elements, [])]
+      + ([(SharedSet.removeWins, objects.removeWinsSet)]
+      + objects.nested.keys.map { (.nested($0), objects.nested[$0]) })
+      .map { ($0, $1.elements, $1.removed) }
+    for (set, elements, removed) in sets {
+      for element in elements { slots[set.slot(element)] = [] }
+      tombstones.formUnion(removed.map(set.slot))
+    }
+    for element in objects.set.elements { slots[Slot(object: .set, element: element)] = [] }
+    for character in text { slots[Slot(object: .text, element: UInt64(character.value))] = [] }
+    for key in objects.map.keys { slots[Slot(object: .map, key: key)] = objects.map[key].map { [$0] } }
+    tombstones.formUnion(objects.map.removed.map { Slot(object: .map, key: $0) })
+    slots[Slot(object: .register)] = objects.register.value.map { [$0] }
+    let siblings = objects.multiValue.values.sorted()
+    slots[Slot(object: .multiValue)] = siblings.isEmpty ? nil : siblings
+  }
+
+  /// Whether a read of this state returns `reading`.
+  func reads(as reading: ReplicaReading) -> Bool {
+    reading
+      == ReplicaReading(
+        counter: counter, balance: balance, elements: slots.keys.count { $0.object == .set },
+        register: slots[Slot(object: .register)]?.first, keys: slots.keys.count { $0.object == .map })
+  }
+
+  /// The slots that read differently, in ascending order.
+  func slots(differingFrom other: SharedValues) -> [Slot] {
+    slots == other.slots
+      ? [] : Set(slots.keys).union(other.slots.keys).filter { slots[$0] != other.slots[$0] }.sorted()
+  }
+
+  /// Such as `key 3 of the map is absent instead of 9`.
+  func words(_ slot: Slot, insteadOf other: SharedValues) -> String {
+    func words(_ values: [UInt64]?) -> String {
+      values.map { $0.isEmpty ? "present" : $0.map { "\($0)" }.joined(separator: " and ") } ?? "absent"
+    }
+    return "\(slot.words) is \(words(slots[slot])) instead of \(words(other.slots[slot]))"
+  }
+
+  /// The first difference; nil if there is none.
+  func difference(from other: SharedValues) -> (words: String, slot: Slot?)? {
+    if counter != other.counter { return ("the counter is \(counter) instead of \(other.counter)", nil) }
+    if balance != other.balance { return ("the balance is \(balance) instead of \(other.balance)", nil) }
+    if let slot = slots(differingFrom: other).first { return (words(slot, insteadOf: other), slot) }
+    return tombstones.symmetricDifference(other.tombstones).min().map {
+      ("\($0.words) \(tombstones.contains($0) ? "has an extra" : "lacks its") tombstone", $0)
+    }
+  }
+}
+
+extension ReplicaOperation {
+  func applied(to text: [Unicode.Scalar]) -> [Unicode.Scalar] {
+    var text = text
+    switch self {
+    case .insert(let number, let place):
+      text.insert(Unicode.Scalar(character: number), at: Int(place % UInt64(text.count + 1)))
+    case .erase(let place) where !text.isEmpty: text.remove(at: Int(place % UInt64(text.count)))
+    default: break
+    }
+    return text
+  }
+}

@@ -1,0 +1,27 @@
+faultline: 1
+name: heal-limit
+description: A node leaks again after each restart. After two restarts its loop tells an operator, and restarts it no more.
+duration: 170s
+cluster:
+  nodes: 7
+  program: mesh
+  restart_after: 5s
+  mesh:
+    topology: {small_world: {shortcuts: 1}}
+    requests: 35/s
+    timeout: 1s
+    work: {exponential: {mean: 10ms}}
+    memory: 1MiB
+    healing: {interval: 1s, council: [n1, n3, n5], limit: {remedies: 2, per: 6h}}
+network:
+  transport: datagram
+  latency: {uniform: [1ms, 5ms]}
+resources: {memory: 512MiB, idle: 128MiB}
+faults:
+  - {at: 10s, for: 140s, leak: {nodes: n4, rate: 8MB/s}}
+expect:
+  - safety
+  - {measure: remedies, at_least: 2}
+  - {measure: remedies, at_most: 2}
+  - {measure: repeated_remedies, at_least: 1}
+  - {measure: hand_overs, at_least: 1}

@@ -1,0 +1,26 @@
+faultline: 1
+name: heal-scale
+description: Something takes a third of each processor of a busy mesh. Spare nodes enter service, and leave it when the load is gone.
+duration: 160s
+cluster:
+  nodes: 9
+  program: mesh
+  restart_after: 5s
+  mesh:
+    topology: {small_world: {shortcuts: 1}}
+    requests: 100/s
+    timeout: 2s
+    work: {exponential: {mean: 40ms}}
+    memory: 1MiB
+    healing: {interval: 3s, council: 3, spares: [n6, n8, n9]}
+network:
+  transport: datagram
+  latency: {uniform: [1ms, 5ms]}
+resources: {memory: 512MiB, idle: 128MiB}
+faults:
+  - {at: 15s, for: 70s, load: {nodes: all, cpu: 35%, of: host}}
+expect:
+  - safety
+  - {measure: availability, at_least: 90%}
+  - {measure: remedies, at_least: 3}
+  - {measure: incidents_open, at_most: 0}
