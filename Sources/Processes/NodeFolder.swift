@@ -20,7 +20,9 @@ package final class RunFolder {
   /// Removes the folders of processes that were killed.
   private static func removeLeftovers() {
     for name in (try? FileManager.default.contentsOfDirectory(atPath: place)) ?? [] where name.hasPrefix(prefix) {
-      guard let process = Int32(name.dropFirst(prefix.count).prefix { $0 != "-" }), process > 0 else { continue }
+      // Other folders have a UUID there, whose first eight characters can be digits too.
+      let digits = name.dropFirst(prefix.count).prefix { $0 != "-" }
+      guard digits.count == 7, let process = Int32(digits), process > 0 else { continue }
       if kill(process, 0) != 0, errno == ESRCH { try? FileManager.default.removeItem(atPath: "\(place)/\(name)") }
     }
   }

@@ -72,9 +72,11 @@ struct FuzzTests {
     let host = RealHost(RaftKV(server: NodeID(0), of: 1, section), seed: 1, disk: disk)
     host.start(recovered) { _ in }
     func settle() async throws {
-      while await host.inspect({ $0.serverStatus.applied < max(1, $0.serverStatus.lastIndex) }) {
+      for _ in 0..<20_000 {
+        if await host.inspect({ $0.serverStatus.applied >= max(1, $0.serverStatus.lastIndex) }) { return }
         try await Task.sleep(for: .milliseconds(5))
       }
+      Issue.record("the leader has stopped")
     }
     try await settle()
     try fuzz("batches") { bytes in
