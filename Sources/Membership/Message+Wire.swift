@@ -41,7 +41,11 @@ extension Membership.Message {
         throw WireError(position: position, expected: "alive, suspect or dead")
       }
       let accuser = byte == 0x81 ? NodeID(try reader.word32()) : nil
-      updates.append(Membership.Update(node, status, incarnation: incarnation).accused(by: accuser))
+      let update = Membership.Update(node, status, incarnation: incarnation).accused(by: accuser)
+      guard update.accuser == accuser else {
+        throw WireError(position: position, expected: "an accuser below 65,535")
+      }
+      updates.append(update)
     }
     return Membership.Message(form, sequence: sequence, initiator: initiator, target: target, updates: updates)
   }

@@ -1,6 +1,6 @@
 faultline: 1
 name: lifeguard
-description: One node is too slow to handle its messages in time, and another one crashes. With Lifeguard the slow node declares no healthy one dead.
+description: One node is too slow to handle its messages in time, and another one crashes. Lifeguard detects the crash, and all nodes agree again afterwards.
 duration: 100s
 cluster:
   nodes: 16
