@@ -28,12 +28,12 @@ else:
     document = pycrdt.Doc()
     text = document.get("text", type=pycrdt.Text)
     start = time.process_time()
-    with document.transaction():
-        for index, removed, inserted in edits:
-            if removed:
-                del text[index : index + removed]
-            if inserted:
-                text.insert(index, inserted)
+    # Each edit is a transaction. Yjs joins neighboring characters when one ends, and is far slower without that.
+    for index, removed, inserted in edits:
+        if removed:
+            del text[index : index + removed]
+        if inserted:
+            text.insert(index, inserted)
     seconds, content, size = time.process_time() - start, str(text), len(document.get_update())
 assert content == trace["endContent"], "the text differs from the trace's"
 print(seconds, size)
