@@ -2,7 +2,7 @@
 faultline: 1
 name: x05-state-follows-changes-1
 description: Three replicas change registers and maps while each is alone, and some of these nobody has written; then they meet, and nothing else happens.
-seed: 1
+seed: 10
 duration: 10s
 cluster:
   nodes: 3
