@@ -44,6 +44,7 @@ def runs(tmp_path_factory):
     out = tmp_path_factory.mktemp("runs")
     raft = ["nemesis", "replace-a-node", "snapshot-to-a-slow-follower", "dialling-again", "slow-disk-on-the-leader"]
     mesh = ["heal-hang", "heal-leak", "heal-lossy-link", "heal-lossy-node", "heal-registry-loss", "partition"]
+    mesh += ["heal-upstream", "heal-cache", "heal-scale"]
     others = ["field/failing/leader-answers-by-itself", "crdt/partition-and-heal", "identity/foreign-authority"]
     few = "telemetry={interval: 5s, sampler: {parent_based: {root: {by_name: {mape_k.incident: always_on, others: {ratio: 1%}}}}}}"
     late, overload = "{at: 10s, for: 8s, pause: all}", "{at: 30s, for: 60s, load: {nodes: all, cpu: 95%, of: host}}"

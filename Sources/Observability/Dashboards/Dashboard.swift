@@ -94,7 +94,7 @@ struct Dashboard {
 
   private static var identity: Dashboard {
     Dashboard(
-      name: "identity", title: "Identity",
+      name: "identity", title: "Identity", showsTraces: false,
       panels: [
         .lines("Issued SVIDs", .svidsIssued, Panel.cluster),
         .lines("Duration of renewals", .svidRenewalDuration),
