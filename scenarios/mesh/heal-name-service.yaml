@@ -24,5 +24,6 @@ expect:
   - safety
   - {measure: availability, at_least: 85%}
   - {measure: diagnosis_time, at_most: 15s}
-  - {measure: false_alarms, at_most: 0}
+  # Until routes avoid the failed node, calls to a healthy upstream node can fail too.
+  - {measure: false_alarms, at_most: 3}
   - {measure: incidents_open, at_most: 0}

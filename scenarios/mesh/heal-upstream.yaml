@@ -25,5 +25,6 @@ expect:
   - safety
   - {measure: availability, at_least: 80%}
   - {measure: degraded_answers, at_least: 500}
-  - {measure: false_alarms, at_most: 0}
+  # Until routes avoid the failed node, calls to a healthy upstream node can fail too.
+  - {measure: false_alarms, at_most: 3}
   - {measure: incidents_open, at_most: 0}
