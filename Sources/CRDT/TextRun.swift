@@ -79,7 +79,7 @@ struct TextPosition: RandomAccessCollection {
   /// Where a replica's new characters go, between two neighbors; nil stands for an end of the text.
   ///
   /// A replica's new number is higher than all of its earlier ones. If a neighbor's position has a step of the same replica, the new
-  /// characters can therefore be its siblings, and positions do not get longer while somebody types and corrects (Weidner,
+  /// characters can therefore be its siblings, and positions do not get longer while a user types and corrects (Weidner,
   /// "position-strings", 2023).
   ///
   /// - Returns: the parent, and whether the numbers have to be negative.

@@ -41,7 +41,7 @@ extension ReplicaChecker {
   }
 
   /// Whether a node has stored these changes, and all that it made without knowing them is in `known`. Changes of a node that has lost
-  /// its disk may be gone, so that nobody can wait for them.
+  /// its disk may be gone, so that no replica can wait for them.
   private func hasConfirmed(_ node: Int, _ dots: [Dot], to known: VersionVector) -> Bool {
     let stored = views[node].everDurable
     guard dots.allSatisfy(stored.contains) else { return false }
