@@ -94,7 +94,8 @@ let package = Package(
   ],
   targets: [
     // Floor 0
-    floor("Primitives"),
+    .systemLibrary(name: "CPrefetch"),
+    floor("Primitives", ["CPrefetch"]),
     // Floor 1: protocols, each alone, and the contract that programs keep
     floor("Telemetry", ["Primitives"]),
     floor("RPC", ["Primitives"]),

@@ -6,7 +6,7 @@ import sys
 program, folder = sys.argv[1:]
 experiments, healing = "scenarios/mesh/experiments", "cluster.mesh.healing"
 # Long routes and many hellos would make the largest mesh take hours.
-sizes = {10: (20, []), 100: (6, []), 1000: (6, ["cluster.mesh.topology={small_world: {shortcuts: 1}}", "cluster.mesh.hello=1s"])}
+sizes = {10: (20, []), 100: (20, []), 1000: (10, ["cluster.mesh.topology={small_world: {shortcuts: 1}}", "cluster.mesh.hello=1s"])}
 
 
 def run(*words, settings=()):
@@ -23,6 +23,13 @@ def table(out, measures):
     return [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines[2:]]
 
 
+def pair(policy, other, out, seeds, settings):
+    """Runs both policies on the same seeds. Returns for each fault the difference in availability, and its p."""
+    text = run("pair", experiments, "--without", f"{healing}.policy={other}", "--seeds", f"1..{seeds}", "--out", out,
+               settings=[f"{healing}.policy={policy}", *settings])
+    return [[cell.strip() for cell in line.split("|")[-3:-1]] for line in text.splitlines() if line.startswith("| heal")]
+
+
 def show(*rows):
     print("\n".join("| " + " | ".join(row) + " |" for row in [rows[0], ["---"] * len(rows[0]), *rows[1:]]), end="\n\n", flush=True)
 
@@ -36,28 +43,46 @@ show(["fault", *(f"{name}: {what}" for name in ("threshold", "ewma", "cusum") fo
 
 print("### Failure detectors\n")
 detectors = {
-    "SWIM": "{}",
-    "Lifeguard": "{suspicion: 4, suspicion_formula: memberlist, local_health: 8}",
-    "φ accrual": "{phi: 8}",
+    "SWIM, 15 s": "",
+    "SWIM, 5 s": "suspicion: 1, ",
+    "Lifeguard, 4.8 to 29 s": "suspicion: 4, suspicion_formula: memberlist, local_health: 8, ",
+    "φ accrual, 15 s": "phi: 8, ",
 }
 rows = []
 for name, mesh in detectors.items():
     out = f"{folder}/{len(rows)}"
-    run("sweep", "scenarios/mesh/lifeguard.yaml", "--seeds", "1..20", "--no-report", "--out", out,
-        settings=[f"cluster.mesh={mesh[:-1]}{', ' * (mesh != '{}')}topology: {{small_world: {{shortcuts: 1}}}}}}", "sweep.vary={network.loss: [0%, 20%]}"])
-    rows += [[name, loss, *row[-3:]] for loss, row in zip(["0 %", "20 %"], table(out, "detection_time,false_deaths,false_deaths_at_healthy"))]
-show(["detector", "loss", "detection time", "false deaths", "those at healthy observers"], *rows)
+    run("sweep", "scenarios/mesh/lifeguard.yaml", "--seeds", "1..50", "--no-report", "--out", out,
+        settings=[f"cluster.mesh={{{mesh}topology: {{small_world: {{shortcuts: 1}}}}}}", "sweep.vary={network.loss: [0%, 20%]}"])
+    cells = table(out, "detection_time,false_deaths_of_healthy,false_deaths_at_healthy")
+    rows += [[name, loss, *row[-3:]] for loss, row in zip(["0 %", "20 %"], cells)]
+show(["detector, suspicion time", "loss", "detection time", "false deaths of healthy nodes", "those at healthy observers"], *rows)
+
+print("### The best that a choice can gain\n")
+ten = "sweep.vary={cluster.nodes: [10]}"
+remedies = ["restart", "failover", "quarantine", "throttle", "reroute", "reweight", "degrade"]
+alone = []
+for remedy in remedies:
+    # Unlike the rules, `experience` may use each remedy that `what_if` may use. With only one of them it has nothing to choose.
+    run("sweep", experiments, "--seeds", "1..20", "--no-report", "--out", f"{folder}/only-{remedy}",
+        settings=[f"{healing}.policy=experience", f"{healing}.remedies=[{remedy}, release]", ten])
+    alone.append(table(f"{folder}/only-{remedy}", "availability"))
+at_once = pair("what_if", "rules", f"{folder}/at-once", 20, [ten, f"{healing}.simulation_time=1ms"])
+rows = []
+for rules, difference, *each in zip(table(f"{folder}/at-once/without", "availability"), at_once, *alone):
+    shares = [float(row[-1].split()[0]) for row in each]
+    best = shares.index(max(shares))
+    rows.append([rules[0], rules[-1], remedies[best] if max(shares) > min(shares) else "none helps", each[best][-1], *difference])
+show(["fault", "rules", "the best single remedy", "its availability", "what_if − rules, at 1 ms", "p"], *rows)
 
 for nodes, (seeds, more) in sizes.items():
     print(f"### {nodes:,} nodes, {seeds} seeds\n")
-    columns = []
-    for policy, other in [("what_if", "rules"), ("experience", "none")]:
-        out = f"{folder}/{nodes}-{policy}"
-        paired = run("pair", experiments, "--without", f"{healing}.policy={other}", "--seeds", f"1..{seeds}", "--out", out,
-                     settings=[f"{healing}.policy={policy}", f"sweep.vary={{cluster.nodes: [{nodes}]}}", *more])
-        columns += [table(f"{out}/{side}", "availability") for side in ("with", "without")]
-        if policy == "what_if":
-            differences = [[cell.strip() for cell in line.split("|")[-3:-1]] for line in paired.splitlines() if line.startswith("| heal")]
-    what_if, rules, experience, none = columns
+    settings, out = [f"sweep.vary={{cluster.nodes: [{nodes}]}}", *more], f"{folder}/{nodes}"
+    differences = pair("what_if", "rules", f"{out}-what_if", seeds, settings)
+    pair("experience", "none", f"{out}-experience", seeds, settings)
+    what_if, rules, experience, none = (
+        table(f"{out}-{policy}/{side}", "availability") for policy in ("what_if", "experience") for side in ("with", "without"))
     show(["fault", "none", "rules", "experience", "what_if", "what_if − rules", "p"],
          *([a[0], a[-1], b[-1], c[-1], d[-1], *difference] for a, b, c, d, difference in zip(none, rules, experience, what_if, differences)))
+    details = ["diagnosis_time", "heal_time", "heal_rate", "remedies", "wrong_actions", "false_alarms"]
+    show(["with the rules", *(name.replace("_", " ") for name in details)],
+         *([row[0], *row[-len(details):]] for row in table(f"{out}-what_if/without", ",".join(details))))

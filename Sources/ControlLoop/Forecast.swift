@@ -18,6 +18,8 @@ public struct Situation: Hashable, Sendable {
     case servingNodes
     /// How long the node's last restart took, in µs.
     case restartTime
+    /// The requests and answers of others that the node forwards in 1,000 s, and how long routes still lead over it after a crash, in µs.
+    case forwarded, rerouteTime
   }
 
   private var values = [Int64](repeating: 0, count: Quantity.allCases.count)
@@ -39,8 +41,8 @@ package struct Forecast {
   /// The difference of two losses that counts as none.
   static let tolerance = 0.01
   private static let step = 0.1, horizon = 60.0
-  /// The time until a decision of the council has reached the nodes, in s.
-  private static let decision = 1.0
+  /// The time until a decision of the council has reached the nodes, in s. It is 0.06 to 0.15 s in the meshes of `scenarios/mesh`.
+  private static let decision = 0.2
   /// A degraded answer counts as this much of a lost one.
   private static let degradation = 0.25
 
@@ -65,7 +67,7 @@ package struct Forecast {
   private func value(_ quantity: Situation.Quantity) -> Double {
     let value = Double(question.situation[quantity])
     return [.backlog, .admitted, .servingNodes].contains(quantity)
-      ? value : quantity == .arrivals ? value / 1e3 : value / 1e6
+      ? value : [.arrivals, .forwarded].contains(quantity) ? value / 1e3 : value / 1e6
   }
 
   private func simulate(_ remedy: Remedy?, cures: Bool) -> Double {
@@ -87,24 +89,26 @@ package struct Forecast {
     var lost = 0.0
     for time in stride(from: 0, to: Self.horizon, by: Self.step) {
       let arriving = rate * Self.step * (remedy == .scaleUp && time >= Self.decision ? nodes / (nodes + 1) : 1)
-      guard !away.contains(time) else {
+      if away.contains(time) {
         // The peers lose what is above their capacity, and was not before.
         let capacity = 0.95 * Self.step / work
         lost += max(0, arriving * nodes - max(capacity, arriving) * (nodes - 1))
-        (backlog, memory) = (0, value(.idleMemory))
-        continue
-      }
-      guard time >= downUntil else {
+        backlog = 0
+        // After a failover the process keeps running, and keeps forwarding. In the other cases routes avoid it.
+        if remedy != .failover { memory = value(.idleMemory) }
+      } else if time < downUntil {
         lost += arriving
-        continue
+      } else {
+        let served = min(backlog + arriving, speed * Self.step / work)
+        let waiting = backlog + arriving - served
+        backlog = min(waiting, max(admitted, backlog - served))
+        lost += waiting - backlog + served * (backlog * work / speed > timeout ? 1 : failures)
       }
-      let served = min(backlog + arriving, speed * Self.step / work)
-      let waiting = backlog + arriving - served
-      backlog = min(waiting, max(admitted, backlog - served))
-      lost += waiting - backlog + served * (backlog * work / speed > timeout ? 1 : failures)
+      guard !isPeer, time >= downUntil else { continue }
       memory += growth * Self.step
-      if !isPeer, memory + backlog * perRequest >= 1 {
-        (lost, backlog, memory, downUntil) = (lost + backlog, 0, value(.idleMemory), time + restartTime)
+      if memory + backlog * perRequest >= 1 {
+        lost += backlog + value(.forwarded) * min(value(.rerouteTime), restartTime)
+        (backlog, memory, downUntil) = (0, value(.idleMemory), time + restartTime)
       }
     }
     return lost / (rate * Self.horizon)

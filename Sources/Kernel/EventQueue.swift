@@ -140,6 +140,16 @@ extension EventQueue {
     )
   }
 
+  /// The event that will probably leave after `distance` others; nil if that is not known yet. O(1).
+  @inlinable
+  @inline(__always)
+  package func peek(ahead distance: Int) -> Payload? {
+    let position = storage.wheel.readyHead &+ distance
+    guard position < storage.wheel.ready.count else { return nil }
+    let entry = storage.wheel.ready[position]
+    return storage.wheel.isLive(entry) ? storage.payloads[Int(entry.slot)] : nil
+  }
+
   /// Reads the first and last byte of the payloads that will leave next, so that their cache misses overlap instead of
   /// occurring one after the other. The result is stored because the compiler would remove unused reads.
   @inlinable

@@ -44,6 +44,14 @@ public protocol Checker<Watched>: Sendable {
 
   /// In the order in which they were found. The first one is the most important; a checker may stop after it.
   var violations: [Violation] { get }
+
+  /// A hint that the process will probably take a step soon, like `Program.prefetch(for:)`.
+  func prefetch(process: Int)
+}
+
+extension Checker {
+  @inlinable
+  public func prefetch(process: Int) {}
 }
 
 /// For runs without a checker.

@@ -38,6 +38,12 @@ public protocol Program: Sendable {
 
   /// Reports the process's gauges for a sample of the metrics. `now` is on its monotonic clock.
   func measure(_ gauges: inout Gauges, at now: Instant)
+
+  /// A hint that the message will probably be an input soon. A program whose clusters have thousands of nodes can load the memory that the
+  /// step will need (`ContiguousArray.prefetch`).
+  ///
+  /// It must not change the state. It is `mutating` only because the compiler would copy the program otherwise.
+  mutating func prefetch(for message: borrowing Message)
 }
 
 extension Program {
@@ -48,6 +54,8 @@ extension Program {
   public var status: Status { Status(tags: 0, epoch: 0) }
   public var details: [(name: StaticText, value: Detail)] { [] }
   public func measure(_ gauges: inout Gauges, at now: Instant) {}
+  @inlinable
+  public func prefetch(for message: borrowing Message) {}
 }
 
 /// A message between processes: a typed value with a known encoded size and a wire format.

@@ -10,8 +10,8 @@ public struct Boxed<Value: Sendable>: Sendable {
 
   @inlinable
   public var value: Value {
-    _read { yield storage[0] }
-    _modify { yield &storage[0] }
+    @inline(__always) _read { yield storage[0] }
+    @inline(__always) _modify { yield &storage[0] }
   }
 }
 

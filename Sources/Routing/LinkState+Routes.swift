@@ -16,11 +16,16 @@ extension LinkState {
     return paths.unsafelyUnwrapped.firstHop(to: destination.index)
   }
 
+  /// Starts to load what `nextHop(to:)` reads into the processor's cache.
+  public func prefetchHop(to destination: NodeID) { paths?.hops.prefetch(destination.index) }
+
   private mutating func computePaths() {
     paths =
       switch topology.links {
       case .full: ShortestPaths(full: topology.nodes, but: exceptions(), from: id.index)
-      case .rows(let rows): ShortestPaths(rows: rows, costs: costs(over: rows), from: id.index)
+      case .rows(let rows):
+        // Distances only tell whether a change affects a path, and in most runs no link ever changes.
+        ShortestPaths(rows: rows, costs: costs(over: rows), from: id.index, needsDistances: !adverts.isEmpty)
       }
   }
 

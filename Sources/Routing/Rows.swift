@@ -27,6 +27,7 @@ struct Rows: Hashable, Sendable {
     costs = ContiguousArray(halves.lazy.map { UInt16(truncatingIfNeeded: $0) })
   }
 
+  @inline(__always)
   func row(_ node: Int) -> Range<Int> { Int(offsets[node])..<Int(offsets[node + 1]) }
 
   /// The index of the link from `node` to `neighbour` in `neighbours` and `costs`; nil if there is none. O(log degree).

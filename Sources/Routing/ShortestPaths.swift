@@ -9,7 +9,7 @@ struct ShortestPaths: Sendable {
 
   /// The first hop to each destination.
   let hops: ContiguousArray<UInt16>
-  /// The distance to each destination; empty for a full mesh.
+  /// The distance to each destination; empty for a full mesh, and if they were not asked for.
   let distances: ContiguousArray<UInt32>
 
   func firstHop(to destination: Int) -> NodeID? {
@@ -21,10 +21,11 @@ struct ShortestPaths: Sendable {
   /// with their own lowest first hops.
   ///
   /// - Parameter costs: the costs of the links, in the order of the rows; 0 if a link is down.
+  /// - Parameter needsDistances: if false, the distances may be left out. They take twice the memory of the hops.
   /// - Complexity: O(e + n log c) for e links and the highest cost c.
-  init(rows: Rows, costs: ContiguousArray<UInt16>, from source: Int) {
+  init(rows: Rows, costs: ContiguousArray<UInt16>, from source: Int, needsDistances: Bool) {
     guard costs.reduce(0, |) > 1 else {
-      (hops, distances) = Self.breadthFirst(rows: rows, costs: costs, from: source)
+      (hops, distances) = Self.breadthFirst(rows: rows, costs: costs, from: source, needsDistances: needsDistances)
       return
     }
     (hops, distances) = PathSearch.run(nodes: rows.offsets.count - 1, from: source) { search in
@@ -44,29 +45,34 @@ struct ShortestPaths: Sendable {
 
   /// The same if all links cost 1, without a priority queue. The source's neighbors are visited in ascending order, so each level is
   /// in ascending order of first hops, and a node is first reached over its lowest one.
-  private static func breadthFirst(rows: Rows, costs: ContiguousArray<UInt16>, from source: Int)
+  private static func breadthFirst(
+    rows: Rows, costs: ContiguousArray<UInt16>, from source: Int, needsDistances: Bool
+  )
     -> (hops: ContiguousArray<UInt16>, distances: ContiguousArray<UInt32>)
   {
-    PathSearch.run(nodes: rows.offsets.count - 1, from: source) { search in
-      let (hops, distances) = (search.hops, search.distances)
-      withUnsafeTemporaryAllocation(of: UInt16.self, capacity: hops.count) { queue in
-        var (next, end) = (0, 1)
-        queue[0] = UInt16(source)
-        while next < end, end < hops.count {
-          let node = Int(queue[next])
-          next += 1
-          for position in rows.row(node) {
-            let neighbour = rows.neighbours[position]
-            guard distances[Int(neighbour)] == unreachable, costs[position] > 0 else { continue }
-            (hops[Int(neighbour)], distances[Int(neighbour)]) = (
-              node == source ? neighbour : hops[node], distances[node] + 1
-            )
-            queue[end] = neighbour
-            end += 1
+    let nodes = rows.offsets.count - 1
+    var hops = ContiguousArray(repeating: unreached, count: nodes)
+    var distances = ContiguousArray(repeating: unreachable, count: needsDistances ? nodes : 0)
+    hops.withUnsafeMutableBufferPointer { hops in
+      withUnsafeTemporaryAllocation(of: UInt16.self, capacity: nodes) { queue in
+        var (level, end, distance) = (0..<1, 1, UInt32(0))
+        (queue[0], hops[source]) = (UInt16(source), UInt16(source))
+        while !level.isEmpty {
+          for node in queue[level] where end < nodes {
+            for position in rows.row(Int(node)) {
+              let neighbour = rows.neighbours[position]
+              guard hops[Int(neighbour)] == unreached, costs[position] > 0 else { continue }
+              (hops[Int(neighbour)], queue[end]) = (distance == 0 ? neighbour : hops[Int(node)], neighbour)
+              end += 1
+            }
           }
+          if needsDistances { for node in queue[level] { distances[Int(node)] = distance } }
+          (level, distance) = (level.upperBound..<end, distance + 1)
         }
+        hops[source] = unreached
       }
     }
+    return (hops, distances)
   }
 }
 

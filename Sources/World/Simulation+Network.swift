@@ -221,13 +221,13 @@ extension Simulation {
     switch processes[target].state {
     case .up:
       counts.delivered &+= 1
-      let from = processes[Int(delivery.from)].endpoint
+      let from = Endpoint(links.links[number].from)
       let mark = 2 | from.word << 8 &+ delivery.mark
       let context = delivery.context
       step(.message(delivery.takeMessage(), from: from), target, context, mark: mark)
     case .paused, .slow:
       counts.delivered &+= 1
-      let from = processes[Int(delivery.from)].endpoint
+      let from = Endpoint(links.links[number].from)
       let context = delivery.context
       give(.message(delivery.takeMessage(), from: from), to: target, context, mark: 0)
     case .down: refuse(delivery)

@@ -162,6 +162,7 @@ extension Simulation {
       sinceTimeMoved &+= 1
       if sinceTimeMoved > stallLimit { return .stall }
       events &+= 1
+      if isLarge { prefetch() }
       if recorder.isOn { recordBegin(of: event) }
       perform(consume event, sequence: sequence)
       if recorder.isOn { recordEnd() }

@@ -10,7 +10,9 @@ struct MeshBenchmark: BenchmarkGroup {
     "mesh/swim-100", "mesh/swim-1000", "mesh/swim-10000", "mesh/links-100", "mesh/links-1000", "mesh/geometric-100",
     "mesh/geometric-1000", "mesh/healing-100", "mesh/healing-1000", "mesh/world-100", "mesh/world-1000",
   ]
-  let longRows = ["mesh/links-10000", "mesh/geometric-10000", "mesh/healing-10000", "mesh/world-10000"]
+  let longRows = [
+    "mesh/links-10000", "mesh/geometric-10000", "mesh/healing-10000", "mesh/world-10000", "mesh/world-long-10000",
+  ]
 
   /// Measures simulated seconds per second of CPU time, with all checks on; the median of several runs.
   func measure(_ row: String, options: Options) throws -> Benchmark {
@@ -22,7 +24,8 @@ struct MeshBenchmark: BenchmarkGroup {
       case "mesh/swim": Self.swim(nodes)
       case "mesh/links": Self.links(nodes)
       case "mesh/geometric": Self.routed(nodes, more: "")
-      case "mesh/world": Self.routed(nodes, on: "{small_world: {shortcuts: 2}}", more: healing)
+      case "mesh/world":
+        Self.routed(nodes, on: "{small_world: {shortcuts: 2}}", more: healing, isLong: parts[1] == "long")
       default: Self.routed(nodes, more: healing)
       }
     let scenario = try ScenarioReader.read(text: text, file: "benchmark.yaml")
@@ -75,10 +78,13 @@ struct MeshBenchmark: BenchmarkGroup {
   /// per second.
   ///
   /// - Parameter more: further settings of the mesh. With healing, a control loop runs every three seconds.
-  private static func routed(_ nodes: Int, on topology: String = "{random: {degree: 8}}", more: String) -> String {
+  /// - Parameter isLong: whether a large mesh runs as long as the others, so that its start has the same weight.
+  private static func routed(
+    _ nodes: Int, on topology: String = "{random: {degree: 8}}", more: String, isLong: Bool = false
+  ) -> String {
     // In a geometric mesh, routes get longer with the square root of the number of nodes, and 10,000 nodes send about two million messages
     // per second.
-    let seconds = nodes > 1_000 ? 10 : 30
+    let seconds = nodes > 1_000 && !isLong ? 10 : 30
     return """
       faultline: 1
       name: geometric

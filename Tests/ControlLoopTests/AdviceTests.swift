@@ -75,6 +75,22 @@ struct AdviceTests {
     #expect(stage.actions == [best] && stage.tries.first?.at == t(1) + ms(60))
   }
 
+  @Test(
+    "A forecast restarts a leaking node that forwards packets, since a failover would not keep it from crashing",
+    arguments: [(0, Remedy.failover), (20, .restart)] as [(Int64, Remedy)])
+  func leak(forwarded: Int64, best: Remedy) {
+    var question = Question(
+      asker: n(0), incident: Incident.ID(0), number: 0, cause: .memoryPressure, subject: n(0),
+      remedies: [.restart, .failover])
+    question.situation = situation(requests: 2, foreignLoad: 0)
+    (question.situation[.memory], question.situation[.idleMemory]) = (900_000, 250_000)
+    question.situation[.memoryGrowth] = 10_000
+    (question.situation[.forwarded], question.situation[.rerouteTime]) = (forwarded * 1_000, 600_000)
+    let forecast = Forecast(question, Experience(), .brisk)
+    let (restart, failover) = (forecast.loss(after: .restart), forecast.loss(after: .failover))
+    #expect((restart + 0.01 < failover ? Remedy.restart : .failover) == best, "\(restart) \(failover)")
+  }
+
   @Test("A forecast waits if each remedy would do harm")
   func harmless() {
     var stage = ill { ($0.policy, $0.remedies) = (.whatIf, [.restart, .failover]) }

@@ -215,6 +215,14 @@ struct HealingStudyTests {
     #expect(study.injections[0].restored == expected.map { .seconds($0) })
   }
 
+  @Test(
+    "A fault is not evaluated if requests stop failing early, but are too few to show a recovery",
+    arguments: [(0..<10, false), (0..<25, true)] as [(Range<Int>, Bool)])
+  func sparse(bad: Range<Int>, isEvaluated: Bool) throws {
+    let study = try Self.study([], history: Self.requests(of: 1, for: 4, Self.outcomes(bad: bad, of: 25)))
+    #expect(study.injections[0].isEvaluated == isEvaluated && study.injections[0].restored == nil)
+  }
+
   @Test("Recovery is evaluated only with at least 20 requests from other nodes to the faulty node")
   func untold() throws {
     let few = try Self.study([], history: Self.requests(of: 1, for: 4, Self.outcomes(bad: 0..<0, of: 19)))

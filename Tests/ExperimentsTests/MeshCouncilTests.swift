@@ -201,7 +201,7 @@ struct MeshCouncilTests {
     }
     // Every incident is over, and all nodes agree on that.
     for node in 0..<5 {
-      let lessons = try #require(simulation.program(node).healing?.learning.lessons)
+      let lessons = simulation.program(node).healing.learning.lessons
       #expect(lessons.open.elements.isEmpty && lessons.balance.value == 0)
     }
     #expect(simulation.checker.lessonsMissing(Array(0..<5)) == 0 && simulation.checker.violations.isEmpty)

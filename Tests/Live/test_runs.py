@@ -87,7 +87,10 @@ def test_a_recording_is_repeated_to_the_digest_of_its_node(make, tmp_path):
 
     file = cluster.folder / "inputs/n1-000000.inputs"
     assert digests[0] in replay(file).stdout
-    rest, changed = file.read_bytes().replace(b"first", b"other"), b""
+    whole = file.read_bytes()
+    file.write_bytes(whole + whole[:10])
+    assert "whose 10 bytes were not replayed" in " ".join(replay(file).stdout.split())
+    rest, changed = whole.replace(b"first", b"other"), b""
     file.write_bytes(rest)
     assert "is damaged" in replay(file).stderr
     while rest:

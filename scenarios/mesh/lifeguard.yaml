@@ -1,7 +1,7 @@
 faultline: 1
 name: lifeguard
-description: One node is too slow to handle its messages in time, and another one crashes. Lifeguard detects the crash, and all nodes agree again afterwards.
-duration: 100s
+description: The messages of one node are held for 16 s again and again, while its timers run, and another node crashes. Lifeguard detects the crash, and seldom declares a healthy node dead.
+duration: 140s
 cluster:
   nodes: 16
   program: mesh
@@ -10,9 +10,10 @@ network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}
 faults:
-  - {at: 5s, for: 60s, slow: {nodes: n3, each: 700ms}}
-  - {at: 20s, for: 45s, crash: n9}
+  - {every: 17s, between: [0s, 90s], one_of: [{partition: {isolate: n3}, hold: true, for: 16s}]}
+  - {at: 10s, for: 90s, crash: n9}
 expect:
   - safety
-  - {measure: detection_time, at_most: 15s}
+  - {measure: detection_time, at_most: 20s}
+  - {measure: false_deaths_of_healthy, at_most: 5}
   - converges: {within: 35s}

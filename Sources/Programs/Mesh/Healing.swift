@@ -8,8 +8,8 @@ import Telemetry
 package struct Healing: Sendable {
   let settings: HealingSettings
   package internal(set) var loop: StandardLoop
-  /// nil if this node is no member of the council.
-  package internal(set) var council: Council?
+  /// nil if this node is no member of the council. Out of line, because it is large and few nodes are.
+  package internal(set) var council: Boxed<Council>?
   package internal(set) var learning: Learning
   /// What the loop reported in the current step, for observers.
   package internal(set) var reports: [Report] = []
@@ -73,7 +73,8 @@ package struct Healing: Sendable {
     loop = StandardLoop(id: id, settings: settings.sharedLoop)
     council =
       settings.council.contains(id)
-      ? Council(id: id, members: settings.council, rules: settings.rules, nodes: nodes, spares: settings.spares)
+      ? Boxed(
+        Council(id: id, members: settings.council, rules: settings.rules, nodes: nodes, spares: settings.spares))
       : nil
     learning = Learning(id: id, incarnation: 0)
   }
@@ -88,7 +89,7 @@ package struct Healing: Sendable {
   func decides(at now: Instant, respite: Nanoseconds) -> Bool { leadsSince.map { now - $0 >= respite } ?? false }
 
   mutating func noteLeadership(at now: Instant) {
-    let leads = council?.decides ?? false
+    let leads = council?.value.decides ?? false
     if leads != (leadsSince != nil) { leadsSince = leads ? now : nil }
   }
 
@@ -135,7 +136,10 @@ package struct Healing: Sendable {
         "incidents",
         .text(loop.incidents.map { "\($0.cause.summary) of \($0.subject.name)" }.joined(separator: ", "))
       ),
-      ("council", council.map { $0.decides ? .word("decides") : .text("\($0.raft.role)") } ?? .word("no member")),
+      (
+        "council",
+        council.map { $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)") } ?? .word("no member")
+      ),
       ("lessons", .number(UInt64(learning.lessons.known.entries.reduce(0) { $0 + $1.count }))),
     ]
   }

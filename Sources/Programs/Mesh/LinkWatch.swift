@@ -59,6 +59,11 @@ package struct LinkWatch: Sendable {
 
   var hasLinks: Bool { !watches.isEmpty }
 
+  func prefetch() {
+    watches.prefetch(0, bytes: 8 * MemoryLayout<Watch>.stride)
+    sentAt.prefetch(0, bytes: 8 * MemoryLayout<Instant>.stride)
+  }
+
   /// Records that a message arrived over the link.
   package mutating func hear(_ link: Int) { watches[link].heard = true }
 

@@ -12,10 +12,10 @@ public enum AdviceMessage: Hashable, Sendable {
 extension Mesh {
   mutating func ask(_ question: Question, _ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     var question = question
-    question.situation = healing!.situation
+    question.situation = healing.situation
     question.situation[.servingNodes] = Int64(settings.value.topology.nodes - registry.deviations.count)
     question.situation[.failures] =
-      healing!.loop.monitor.readings.first {
+      healing.loop.monitor.readings.first {
         $0.series.subject == question.subject && $0.series.metric.cause == question.cause
       }?.value ?? 0
     deliver(.question(question), to: advisor(for: question), &context, &effects)
@@ -52,20 +52,20 @@ extension Mesh {
   mutating func receive(
     _ message: AdviceMessage, from source: NodeID, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
-    guard healing != nil else { return }
+    guard heals else { return }
     let now = context.monotonic
     switch message {
     case .question(let question):
-      healing!.take(question, at: now)
+      healing.take(question, at: now)
       setAdvisorTimer(at: now, &effects)
     case .answer(let advice, let incident, let question):
-      healing!.advised(advice, on: incident, question: question, at: now, loopContext(at: now))
+      healing.advised(advice, on: incident, question: question, at: now, loopContext(at: now))
     }
   }
 
   mutating func answerQuestions(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     let now = context.monotonic
-    for (question, advice) in healing!.answer(
+    for (question, advice) in healing.answer(
       at: now, draw: { context.choose(.meshExploration, slot: 7, below: $0) })
     {
       deliver(
@@ -76,14 +76,14 @@ extension Mesh {
   }
 
   private func setAdvisorTimer(at now: Instant, _ effects: inout Effects<Mesh>) {
-    if let next = healing!.advisor.nextWake {
+    if let next = healing.advisor.nextWake {
       effects.append(.setTimer(Self.advisorTimer, after: max(next - now, .zero)))
     }
   }
 
   /// Updates what a forecast starts from, with the measurements of one cycle.
   mutating func measureSituation(_ reading: ResourceReading, at now: Instant) {
-    let elapsed = max((now - healing!.measuredAt).seconds, 1e-3)
+    let elapsed = max((now - healing.measuredAt).seconds, 1e-3)
     func share(_ bytes: UInt64) -> Int64 {
       reading.limit.map { Int64(min(Double(bytes) / Double($0), 1) * 1e6) } ?? 0
     }
@@ -91,7 +91,7 @@ extension Mesh {
     func lasting(_ situation: Situation) -> Int64 {
       situation[.memory] - situation[.backlog] * situation[.requestMemory]
     }
-    let before = healing!.situation
+    let before = healing.situation
     var next = before
     next[.arrivals] = whole(
       Double(Int64(serving.served + serving.refused) + Int64(serving.jobs.count) - before[.backlog]) * 1e3 / elapsed
@@ -101,6 +101,8 @@ extension Mesh {
     (next[.backlog], next[.admitted]) = (Int64(serving.jobs.count), Int64(serving.limit))
     (next[.memory], next[.requestMemory]) = (share(reading.memory), share(settings.value.memory))
     next[.cacheMemory] = share(dependencies?.value.cacheBytes ?? 0)
+    next[.forwarded] = whole(Double(exchange(&forwarded, with: 0)) * 1e3 / elapsed)
+    next[.rerouteTime] = (settings.value.hello ?? .zero).count / 1_000 * Int64(settings.value.missedHellos)
     next[.timeout] = settings.value.timeout.count / 1_000
     if before[.timeout] == 0 {
       next[.idleMemory] = lasting(next) - next[.cacheMemory]
@@ -108,7 +110,7 @@ extension Mesh {
       next[.memoryGrowth] = whole(
         Double(lasting(next) - next[.cacheMemory] - lasting(before) + before[.cacheMemory]) / elapsed)
     }
-    (healing!.situation, healing!.measuredAt) = (next, now)
+    (healing.situation, healing.measuredAt) = (next, now)
   }
 }
 

@@ -33,7 +33,7 @@ extension Mesh {
   mutating func observeDependencies(at now: Instant, _ effects: inout Effects<Mesh>) {
     for health in dependencies?.value.health ?? [] {
       if health.ended > 0 {
-        healing!.loop.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
+        healing.loop.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
       }
       dependencies!.value.change(health.target) { ($0.ended, $0.failed) = (0, 0) }
       call(health.target, for: nil, at: now, &effects)
@@ -122,10 +122,10 @@ extension Mesh {
 
   /// One sync is in flight at a time, and covers all requests so far. Nothing reads the records, so only the last one is kept.
   private mutating func syncLog(_ effects: inout Effects<Mesh>) {
-    guard dependencies!.value.sync == nil, healing?.restart?.write == nil else { return }
+    guard dependencies!.value.sync == nil, !heals || healing.restart?.write == nil else { return }
     writes += 1
     dependencies!.value.sync = (WriteToken(writes), dependencies!.value.nextCall)
-    effects.append(.truncate(MeshRecord.restartFile, keeping: healing?.lastRestart == nil ? 0 : 1))
+    effects.append(.truncate(MeshRecord.restartFile, keeping: heals && healing.lastRestart != nil ? 1 : 0))
     effects.append(.append(.requests(upTo: dependencies!.value.nextCall), to: MeshRecord.restartFile))
     effects.append(.sync(WriteToken(writes), directory: false))
   }

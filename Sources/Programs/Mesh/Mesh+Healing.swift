@@ -22,34 +22,34 @@ extension Mesh {
     _ recovered: Recovered<MeshRecord>, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     let now = context.monotonic
-    healing!.learning = Learning(id: id, incarnation: UInt32(truncatingIfNeeded: recovered.restarts))
+    healing.learning = Learning(id: id, incarnation: UInt32(truncatingIfNeeded: recovered.restarts))
     let file = recovered[MeshRecord.restartFile]
-    (healing!.measuredAt, healing!.neededAt) = (now, now)
-    healing!.situation[.restartTime] = Self.usualRestart.count / 1_000
+    (healing.measuredAt, healing.neededAt) = (now, now)
+    healing.situation[.restartTime] = Self.usualRestart.count / 1_000
     if file.count > 0, case .intact(.restart(let restart)) = file[0] { recall(restart, &context) }
-    healing!.council?.start(recovered, at: now)
+    healing.council?.value.start(recovered, at: now)
     if recovered.restarts > 0 {
       serving.throttle()
-      healing!.easesInUntil = now + healing!.settings.loop.remedyTimeout
+      healing.easesInUntil = now + healing.settings.loop.remedyTimeout
     }
-    healing!.start(at: now)
+    healing.start(at: now)
     // The first cycle starts at a random time, so that the loops of different nodes do not run at the same time.
     let phase = context.choose(
-      .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing!.loop.interval + Nanoseconds(1)))
+      .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing.loop.interval + Nanoseconds(1)))
     scheduleCycle(after: phase, from: now, &effects)
   }
 
   private mutating func recall(_ restart: MeshRecord.Restart, _ context: inout StepContext) {
-    healing!.lastRestart = restart
-    guard healing!.settings.loop.limit != nil else { return }
+    healing.lastRestart = restart
+    guard healing.settings.loop.limit != nil else { return }
     for moment in restart.earlier + [restart.at] {
-      healing!.loop.remember(.restart, at: context.monotonic - max(context.wall - moment, .zero))
+      healing.loop.remember(.restart, at: context.monotonic - max(context.wall - moment, .zero))
     }
   }
 
   /// Has the council take this node out of service, so that it has neither keys nor routes when it is stopped.
   mutating func leave(at now: Instant, _ effects: inout Effects<Mesh>) {
-    healing!.isLeaving = true
+    healing.isLeaving = true
     want(Registry.Decision(id, .quarantined), nil, 0, now, &effects)
   }
 
@@ -62,52 +62,50 @@ extension Mesh {
       // This is also needed if requests use no resources: without measurements the loop cannot tell that the node is
       // healthy.
       effects.append(.readResources)
-    case Self.loopTimer: healing!.wake(at: now, loopContext(at: now))
+    case Self.loopTimer: healing.wake(at: now, loopContext(at: now))
     case Self.advisorTimer: answerQuestions(&context, &effects)
     case Self.proposalTimer: pursue(at: now, &effects)
-    default: healing!.council?.timerFired(timer, at: now, &effects)
+    default: healing.council?.value.timerFired(timer, at: now, &effects)
     }
   }
 
   mutating func writeCompleted(
     _ token: WriteToken, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
-    guard healing != nil else { return }
-    healing!.council?.writeCompleted(token, at: context.monotonic)
-    if healing!.restart?.write == token { effects.append(.exit("restarts to heal")) }
+    guard heals else { return }
+    healing.council?.value.writeCompleted(token, at: context.monotonic)
+    if healing.restart?.write == token { effects.append(.exit("restarts to heal")) }
   }
 
   /// Carries out what the other parts of the step have requested.
   mutating func endStep(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     let now = context.monotonic
     carryOutCouncil(&context, &effects)
-    healing!.noteLeadership(at: now)
-    if healing!.membersHaveChanged {
-      healing!.membersHaveChanged = false
+    healing.noteLeadership(at: now)
+    if exchange(&healing.membersHaveChanged, with: false) {
       if decides(at: now) {
-        let wasCalling = healing!.calls
+        let wasCalling = healing.calls
         turn(at: now)
         // Brings the next cycle forward, so that a member that has just died is called soon. If others are being called
         // already, the next cycle is soon enough.
-        if healing!.calls, !wasCalling { scheduleCycle(after: cycleInterval, from: now, &effects) }
+        if healing.calls, !wasCalling { scheduleCycle(after: cycleInterval, from: now, &effects) }
       }
     }
-    if healing!.registryHasChanged {
-      healing!.registryHasChanged = false
+    if exchange(&healing.registryHasChanged, with: false) {
       settleWanted(at: now)
       turn(at: now)
     }
-    while let order = healing!.orders.popFirst() { carryOut(order, &context, &effects) }
-    if healing!.council?.owesActions == true { carryOutCouncil(&context, &effects) }
+    while let order = healing.orders.popFirst() { carryOut(order, &context, &effects) }
+    if healing.council?.value.owesActions == true { carryOutCouncil(&context, &effects) }
     prepareRestart(&context, &effects)
   }
 
   private mutating func carryOutCouncil(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     var count = writes
-    guard let letters = healing!.council?.carryOut(writes: &count, &context, &effects) else { return }
+    guard let letters = healing.council?.value.carryOut(writes: &count, &context, &effects) else { return }
     writes = count
     for letter in letters { send(.council(letter.message), to: letter.to, &effects) }
-    if let decided = healing!.council?.registry, decided.version > registry.version {
+    if let decided = healing.council?.value.registry, decided.version > registry.version {
       adopt(decided, from: nil, &effects)
     }
   }
@@ -122,33 +120,33 @@ extension Mesh {
   mutating func cycle(
     _ reading: ResourceReading, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
-    guard healing != nil else { return }
+    guard heals else { return }
     let now = context.monotonic
     if trace.isOn { traceReadings(at: now, &effects) }
-    if healing!.settings.loop.policy == .whatIf { measureSituation(reading, at: now) }
+    if healing.settings.loop.policy == .whatIf { measureSituation(reading, at: now) }
     observe(reading, at: now)
     observeLinks(at: now)
     observeDependencies(at: now, &effects)
     turn(at: now)
     scheduleCycle(after: cycleInterval, from: now, &effects)
-    for death in healing!.dead where !death.isReported { send(.call(isAnswer: false), to: death.node, &effects) }
+    for death in healing.dead where !death.isReported { send(.call(isAnswer: false), to: death.node, &effects) }
     guard settings.value.hello != nil else { return }
     for (link, neighbour) in neighbours.enumerated() where watch.isUp(link) {
-      if let parcel = healing!.learning.parcel(for: neighbour) {
+      if let parcel = healing.learning.parcel(for: neighbour) {
         effects.send(.lessons(parcel), to: Endpoint(neighbour))
       }
     }
   }
 
   private mutating func turn(at now: Instant) {
-    if let end = healing!.easesInUntil, now >= end,
-      !healing!.loop.incidents.contains(where: { $0.inForce.contains(.throttle) })
+    if let end = healing.easesInUntil, now >= end,
+      !healing.loop.incidents.contains(where: { $0.inForce.contains(.throttle) })
     {
-      healing!.easesInUntil = nil
+      healing.easesInUntil = nil
       serving.release()
     }
     if decides(at: now) { observeMembers(at: now) } else { forgetMembers(at: now) }
-    healing!.turn(at: now, loopContext(at: now))
+    healing.turn(at: now, loopContext(at: now))
   }
 
   private func decides(at now: Instant) -> Bool {
@@ -156,14 +154,14 @@ extension Mesh {
     // The respite is zero if dead members are never contacted again, and at most one day.
     let (respite, isLong) = membership.period.count.multipliedReportingOverflow(
       by: Int64(membership.deadContactInterval) * 2)
-    return healing!.decides(
+    return healing.decides(
       at: now, respite: isLong ? .seconds(86_400) : min(Nanoseconds(respite), .seconds(86_400)))
   }
 
   func loopContext(at now: Instant) -> LoopContext {
     var context = LoopContext(
-      experience: healing!.learning.experience, isDecider: decides(at: now),
-      isOutOfService: registry[id] != .serving && registry[id] != .spare && !healing!.isLeaving,
+      experience: healing.learning.experience, isDecider: decides(at: now),
+      isOutOfService: registry[id] != .serving && registry[id] != .spare && !healing.isLeaving,
       outOfService: registry.deviations.isEmpty ? [] : registry.deviations.map(\.node))
     if !freeSpares.isEmpty { context.possible.insert(RemedySet(.scaleUp)) }
     if dependencies?.value.cached.isEmpty == false { context.possible.insert(RemedySet(.clearCache)) }
@@ -176,7 +174,7 @@ extension Mesh {
 
   private mutating func observe(_ reading: ResourceReading, at now: Instant) {
     func observe(_ metric: Metric, _ value: UInt64) {
-      healing!.loop.observe(Sample(Series(metric, id), Int64(clamping: value), at: now))
+      healing.loop.observe(Sample(Series(metric, id), Int64(clamping: value), at: now))
     }
     observe(.cpu, reading.busy)
     observe(.ownCPU, reading.own)
@@ -185,17 +183,17 @@ extension Mesh {
       observe(.memory, product.high < limit ? limit.dividingFullWidth(product).quotient : 1_000_000)
     }
     observe(.queue, UInt64(serving.jobs.count) * 1_000_000 / UInt64(settings.value.queue))
-    if healing!.settings.spares.contains(id) {
-      if registry[id] != .serving || reading.busy >= Self.idleLoad { healing!.neededAt = now }
-      observe(.demand, now - healing!.neededAt < healing!.settings.loop.wellFor * 3 ? 1 : 0)
+    if healing.settings.spares.contains(id) {
+      if registry[id] != .serving || reading.busy >= Self.idleLoad { healing.neededAt = now }
+      observe(.demand, now - healing.neededAt < healing.settings.loop.wellFor * 3 ? 1 : 0)
     }
     let figures = serving.takeFigures()
     if let latency = figures.latency { observe(.latency, UInt64(clamping: latency.count)) }
     if let service = figures.service { observe(.service, service) }
     if figures.service == nil, serving.jobs.isEmpty, registry[id] != .serving {
       // A node that is idle and out of service produces no new values. The old ones would make it look slow forever.
-      healing!.loop.forget(Series(.latency, id))
-      healing!.loop.forget(Series(.service, id))
+      healing.loop.forget(Series(.latency, id))
+      healing.loop.forget(Series(.service, id))
     }
   }
 
@@ -205,9 +203,9 @@ extension Mesh {
       let latency = watch.takeLatency(over: link)
       // Links that are down are handled by routing.
       guard watch.isUp(link) else { continue }
-      healing!.loop.observe(Sample(Series(.loss, neighbour), Int64(watch.loss(over: link)), at: now))
+      healing.loop.observe(Sample(Series(.loss, neighbour), Int64(watch.loss(over: link)), at: now))
       guard let latency else { continue }
-      healing!.loop.observe(Sample(Series(.latency, neighbour), latency.count, at: now))
+      healing.loop.observe(Sample(Series(.latency, neighbour), latency.count, at: now))
     }
   }
 
@@ -215,7 +213,7 @@ extension Mesh {
   /// dead, and spreads this when it is connected again. Therefore a death is reported only after calls to the member
   /// have been unanswered for a while (`refutation`).
   private mutating func observeMembers(at now: Instant) {
-    let before = healing!.dead
+    let before = healing.dead
     let nodes = members.deviations.lazy.filter { $0.status == .dead }.map(\.node)
     guard !before.isEmpty || !nodes.isEmpty else { return }
     var dead: ContiguousArray<Healing.Death> = []
@@ -223,23 +221,23 @@ extension Mesh {
       var death = before.first { $0.node == node } ?? Healing.Death(node: node, since: now)
       if !death.isReported, now - death.since >= refutation {
         death.isReported = true
-        healing!.loop.observe(Sample(Series(.liveness, node), 0, at: now))
+        healing.loop.observe(Sample(Series(.liveness, node), 0, at: now))
       }
       dead.append(death)
     }
     for death in before where death.isReported && !dead.contains(where: { $0.node == death.node }) {
-      healing!.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
+      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
     }
-    healing!.dead = dead
+    healing.dead = dead
   }
 
   /// Another node is responsible for dead members now.
   private mutating func forgetMembers(at now: Instant) {
-    guard !healing!.dead.isEmpty else { return }
-    for death in healing!.dead where death.isReported {
-      healing!.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
+    guard !healing.dead.isEmpty else { return }
+    for death in healing.dead where death.isReported {
+      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
     }
-    healing!.dead.removeAll()
+    healing.dead.removeAll()
   }
 
   private var refutation: Nanoseconds { settings.value.membership.period * 4 }
@@ -247,14 +245,14 @@ extension Mesh {
   /// The time until the next cycle. While this node calls members that are considered dead, it is at most one protocol
   /// period.
   private var cycleInterval: Nanoseconds {
-    let interval = healing!.loop.interval
-    return healing!.calls ? min(interval, settings.value.membership.period) : interval
+    let interval = healing.loop.interval
+    return healing.calls ? min(interval, settings.value.membership.period) : interval
   }
 
   // MARK: Lessons
 
   mutating func learn(_ parcel: LessonsParcel, from sender: NodeID, _ effects: inout Effects<Mesh>) {
-    guard healing != nil, let (number, incarnation) = healing!.learning.take(parcel.content, from: sender) else {
+    guard heals, let (number, incarnation) = healing.learning.take(parcel.content, from: sender) else {
       return
     }
     effects.send(.learned(number: number, of: parcel.content.incarnation, in: incarnation), to: Endpoint(sender))
@@ -266,11 +264,11 @@ extension Mesh {
   mutating func adopt(_ other: Registry, from teller: NodeID?, _ effects: inout Effects<Mesh>) {
     guard other.version > registry.version else { return }
     registry = other
-    healing?.registryHasChanged = true
+    if heals { healing.registryHasChanged = true }
     for neighbour in neighbours where neighbour != teller {
       effects.send(.registry(registry), to: Endpoint(neighbour))
     }
-    if healing != nil { weighLinks(&effects) }
+    if heals { weighLinks(&effects) }
   }
 
   /// Raises the cost of links to neighbors that are avoided or quarantined, so that routes use them only if there is no
@@ -282,7 +280,7 @@ extension Mesh {
     for neighbour in topology.neighbours(of: id) {
       guard let planned = topology.cost(of: id, neighbour) else { continue }
       let isAvoided =
-        isQuarantined || registry[neighbour] == .quarantined || healing!.avoided.contains(neighbour)
+        isQuarantined || registry[neighbour] == .quarantined || healing.avoided.contains(neighbour)
       changes.append(.cost(neighbour, isAvoided ? min(Topology.highestCost, planned * 32) : planned))
     }
     steer(&effects) { $0.linksChanged(changes, &$1) }
@@ -295,7 +293,7 @@ extension Mesh {
     _ decision: Registry.Decision, _ ticket: Ticket?, _ attempt: Int, _ now: Instant, _ effects: inout Effects<Mesh>
   ) {
     if let ticket {
-      healing!.wanted.append(
+      healing.wanted.append(
         Healing.Wanted(ticket: ticket, attempt: attempt, decision: decision, due: now + Self.decisionLimit))
     }
     pursue(decision, &effects)
@@ -303,33 +301,33 @@ extension Mesh {
   }
 
   private mutating func pursue(at now: Instant, _ effects: inout Effects<Mesh>) {
-    for each in healing!.wanted where each.due <= now {
-      healing!.complete(each.ticket, each.attempt, .failed, at: now)
+    for each in healing.wanted where each.due <= now {
+      healing.complete(each.ticket, each.attempt, .failed, at: now)
     }
-    healing!.wanted.removeAll { $0.due <= now }
-    for each in healing!.wanted { pursue(each.decision, &effects) }
-    let departs = healing!.restart != nil || healing!.isLeaving
+    healing.wanted.removeAll { $0.due <= now }
+    for each in healing.wanted { pursue(each.decision, &effects) }
+    let departs = healing.restart != nil || healing.isLeaving
     if departs { pursue(Registry.Decision(id, .quarantined), &effects) }
-    guard !healing!.wanted.isEmpty || departs else { return }
+    guard !healing.wanted.isEmpty || departs else { return }
     effects.append(.setTimer(Self.proposalTimer, after: Self.proposalInterval))
   }
 
   private mutating func pursue(_ decision: Registry.Decision, _ effects: inout Effects<Mesh>) {
     guard !isSo(decision) else { return }
-    healing!.asked += 1
-    if healing!.council != nil {
-      if let leader = healing!.council!.propose(decision) { send(.proposal(decision), to: leader, &effects) }
+    healing.asked += 1
+    if healing.council != nil {
+      if let leader = healing.council!.value.propose(decision) { send(.proposal(decision), to: leader, &effects) }
       return
     }
     // Asks the members of the council in turn, except those that are dead.
     let members = settings.value.healing!.council.filter { self.members.status(of: $0) != .dead }
     guard !members.isEmpty else { return }
-    send(.proposal(decision), to: members[Int(healing!.asked % UInt64(members.count))], &effects)
+    send(.proposal(decision), to: members[Int(healing.asked % UInt64(members.count))], &effects)
   }
 
   /// Another node asks for a decision of the council.
   mutating func propose(_ decision: Registry.Decision, from source: NodeID, _ effects: inout Effects<Mesh>) {
-    guard let leader = healing?.council?.propose(decision), leader != id else { return }
+    guard heals, let leader = healing.council?.value.propose(decision), leader != id else { return }
     // A proposal that another member of the council has forwarded is not forwarded again. Otherwise two members that
     // consider each other the leader would send it back and forth.
     if !settings.value.healing!.council.contains(source) { send(.proposal(decision), to: leader, &effects) }
@@ -343,9 +341,9 @@ extension Mesh {
   }
 
   private mutating func settleWanted(at now: Instant) {
-    for each in healing!.wanted where isSo(each.decision) {
-      healing!.complete(each.ticket, each.attempt, .done, at: now)
+    for each in healing.wanted where isSo(each.decision) {
+      healing.complete(each.ticket, each.attempt, .done, at: now)
     }
-    healing!.wanted = healing!.wanted.filter { !isSo($0.decision) }
+    healing.wanted = healing.wanted.filter { !isSo($0.decision) }
   }
 }

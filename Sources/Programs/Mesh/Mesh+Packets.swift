@@ -27,6 +27,10 @@ extension Mesh {
       if let span { effects.report(.end(span, .error("no route"))) }
       return
     }
+    switch packet.content {
+    case .ask, .answer: forwarded &+= 1
+    default: break
+    }
     var packet = packet
     packet.hops += 1
     effects.send(.packet(packet), to: Endpoint(hop), under: span)
@@ -62,7 +66,7 @@ extension Mesh {
       case .send(let message, let peer): send(.membership(message), to: peer, &effects)
       case .setTimer(let timer, let length): effects.append(.setTimer(Self.timer(timer), after: length))
       case .cancelTimer(let timer): effects.append(.cancelTimer(Self.timer(timer)))
-      case .confirmed, .alive: healing?.membersHaveChanged = true
+      case .confirmed, .alive: if heals { healing.membersHaveChanged = true }
       case .suspected, .refuted: break
       }
     }

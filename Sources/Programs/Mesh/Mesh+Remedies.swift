@@ -19,18 +19,18 @@ extension Mesh {
       perform(remedy, on: subject, ticket, attempt, &context, &effects)
     case .revoke(.throttle, _): serving.release()
     case .revoke(.reroute, let neighbour):
-      healing!.avoided.removeAll { $0 == neighbour }
+      healing.avoided.removeAll { $0 == neighbour }
       weighLinks(&effects)
     case .revoke(let remedy, let subject): set(remedy, on: subject, to: false)
     case .ask(let question): ask(question, &context, &effects)
     case .abandon(let ticket):
-      healing!.wanted.removeAll { $0.ticket == ticket }
+      healing.wanted.removeAll { $0.ticket == ticket }
       // The restart can no longer be canceled once its record is being written.
-      if let restart = healing!.restart, restart.ticket == ticket, restart.write == nil { healing!.restart = nil }
+      if let restart = healing.restart, restart.ticket == ticket, restart.write == nil { healing.restart = nil }
     case .setTimer(let length): effects.append(.setTimer(Self.loopTimer, after: length))
     case .report(let report):
-      healing!.reports.append(report)
-      healing!.learning.learn(report, at: context.wall)
+      healing.reports.append(report)
+      healing.learning.learn(report, at: context.wall)
     }
   }
 
@@ -39,13 +39,13 @@ extension Mesh {
     _ effects: inout Effects<Mesh>
   ) {
     let now = context.monotonic
-    func isDone(_ node: inout Mesh) { node.healing!.complete(ticket, attempt, .done, at: now) }
+    func isDone(_ node: inout Mesh) { node.healing.complete(ticket, attempt, .done, at: now) }
     switch remedy {
     case .throttle:
       serving.throttle()
       isDone(&self)
     case .reroute:
-      if !healing!.avoided.contains(subject) { healing!.avoided.append(subject) }
+      if !healing.avoided.contains(subject) { healing.avoided.append(subject) }
       weighLinks(&effects)
       isDone(&self)
     case .failover where subject != id:
@@ -59,7 +59,7 @@ extension Mesh {
     case .scaleUp:
       // Nodes that are overloaded at the same time take different spares.
       let spares = freeSpares
-      guard !spares.isEmpty else { return healing!.complete(ticket, attempt, .refused, at: now) }
+      guard !spares.isEmpty else { return healing.complete(ticket, attempt, .refused, at: now) }
       decide(Registry.Decision(spares[id.index % spares.count], .serving), ticket, attempt, now, &effects)
     case .scaleDown: decide(Registry.Decision(id, .spare), ticket, attempt, now, &effects)
     case .clearCache:
@@ -70,7 +70,7 @@ extension Mesh {
         $0.target.metric == .upstream && $0.target.subject != subject && !$0.isAvoided
       }
       guard remedy == .degrade || others == true else {
-        return healing!.complete(ticket, attempt, .refused, at: now)
+        return healing.complete(ticket, attempt, .refused, at: now)
       }
       set(remedy, on: subject, to: true)
       isDone(&self)
@@ -79,11 +79,11 @@ extension Mesh {
       effects.append(.restart(Endpoint(subject)))
       isDone(&self)
     case .restart:
-      let cause = healing!.loop.incidents.first { $0.state == .acting(ticket) }?.cause
+      let cause = healing.loop.incidents.first { $0.state == .acting(ticket) }?.cause
       guard let cause, !hasJustRestarted(for: cause, context.wall) else {
-        return healing!.complete(ticket, attempt, .refused, at: now)
+        return healing.complete(ticket, attempt, .refused, at: now)
       }
-      healing!.restart = Healing.Restart(
+      healing.restart = Healing.Restart(
         ticket: ticket, attempt: attempt, cause: cause, due: now + Self.farewellLimit)
       decide(Registry.Decision(id, .quarantined), nil, attempt, now, &effects)
     }
@@ -103,13 +103,13 @@ extension Mesh {
     _ decision: Registry.Decision, _ ticket: Ticket?, _ attempt: Int, _ now: Instant, _ effects: inout Effects<Mesh>
   ) {
     guard isSo(decision) else { return want(decision, ticket, attempt, now, &effects) }
-    if let ticket { healing!.complete(ticket, attempt, .done, at: now) }
+    if let ticket { healing.complete(ticket, attempt, .done, at: now) }
   }
 
   /// Whether the node has just restarted because of the same cause. Memory pressure is exempt, because memory fills up
   /// again and a restart helps each time. Any other cause should be gone after a restart.
   private func hasJustRestarted(for cause: Cause, _ wall: Instant) -> Bool {
-    guard let last = healing!.lastRestart, cause != .memoryPressure, last.cause == cause.rawValue else {
+    guard let last = healing.lastRestart, cause != .memoryPressure, last.cause == cause.rawValue else {
       return false
     }
     return wall - last.at < Self.restartIsTried && wall >= last.at
@@ -120,16 +120,16 @@ extension Mesh {
   /// Records the reason for the restart on disk, after which the node exits. This waits until the node is quarantined,
   /// so that others own its keys and route around it, and until all its requests have ended, but not longer than `due`.
   mutating func prepareRestart(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
-    guard let restart = healing!.restart, restart.write == nil else { return }
+    guard let restart = healing.restart, restart.write == nil else { return }
     let now = context.monotonic
-    if registry[id] == .quarantined, restart.isLeftSince == nil { healing!.restart?.isLeftSince = now }
+    if registry[id] == .quarantined, restart.isLeftSince == nil { healing.restart?.isLeftSince = now }
     let isLeft = restart.isLeftSince.map { now - $0 >= Self.farewell } ?? false
     guard isLeft && serving.jobs.isEmpty && open.isEmpty || now >= restart.due else { return }
     writes += 1
     let token = WriteToken(writes)
-    healing!.restart?.write = token
+    healing.restart?.write = token
     var record = MeshRecord.Restart(at: context.wall, cause: restart.cause.rawValue)
-    if let limit = healing!.settings.loop.limit, let last = healing!.lastRestart {
+    if let limit = healing.settings.loop.limit, let last = healing.lastRestart {
       record.earlier = (last.earlier + [last.at]).suffix(limit.remedies - 1)
     }
     effects.append(.replace(MeshRecord.restartFile, with: .restart(record)))

@@ -46,11 +46,12 @@ public struct Mesh: Program {
   package internal(set) var registry: Registry
   /// nil if requests need nothing but the processor.
   package internal(set) var dependencies: Boxed<Dependencies>?
+  /// The requests and answers of other nodes that were forwarded since the situation was last measured.
+  var forwarded: UInt64 = 0
   /// The number of syncs that this incarnation has begun.
   var writes: UInt64 = 0
   /// Out of line, because it is large and most steps do not need it.
-  private var boxedHealing: Boxed<Healing?>
-  private let heals: Bool
+  private var boxedHealing: Boxed<Healing>?
   /// Whether the last step has involved healing, and whether the next one must, whatever its input is.
   package private(set) var hasHealed = false
   private var mustHeal = false
@@ -73,14 +74,18 @@ public struct Mesh: Program {
     serving = Serving(capacity: settings.value.queue)
     registry = Registry(spares: settings.value.healing?.spares ?? [])
     dependencies = settings.value.dependencies.map { Boxed(Dependencies(id: id, settings: $0)) }
-    boxedHealing = Boxed(settings.value.healing.map { Healing(id: id, settings: $0, nodes: topology.nodes) })
-    heals = settings.value.healing != nil
+    boxedHealing = settings.value.healing.map { Boxed(Healing(id: id, settings: $0, nodes: topology.nodes)) }
   }
 
-  /// nil if healing is not configured.
-  package internal(set) var healing: Healing? {
-    _read { yield boxedHealing.value }
-    _modify { yield &boxedHealing.value }
+  /// Whether healing is configured.
+  package var heals: Bool { boxedHealing != nil }
+
+  /// Not optional, because reading a part of an optional value copies all of it.
+  ///
+  /// - Precondition: `heals`.
+  package internal(set) var healing: Healing {
+    @inline(__always) _read { yield boxedHealing!.value }
+    @inline(__always) _modify { yield &boxedHealing!.value }
   }
 
   /// The owner of a key, according to this node's registry.
@@ -105,12 +110,12 @@ public struct Mesh: Program {
       ("dead", .text(names(.dead))), ("adverts", .number(UInt64(routes.adverts.count))),
       ("requests", .number(UInt64(open.count))), ("work", .number(UInt64(serving.jobs.count))),
       ("registry", .text(registry.summary)), ("links", .text(linkWords)),
-    ] + (healing?.details ?? [])
+    ] + (heals ? healing.details : [])
   }
 
   public mutating func step(_ input: Input<Mesh>, context: inout StepContext, effects: inout Effects<Mesh>) {
     hasHealed = heals && (mustHeal || !isRoutine(input))
-    if hasHealed { healing!.beginStep() }
+    if hasHealed { healing.beginStep() }
     trace.isOn = context.telemetry
     switch input {
     case .started(let recovered): begin(recovered, &context, &effects)
@@ -131,7 +136,7 @@ public struct Mesh: Program {
     case .request(let request, let operation): ask(request, operation, at: context.monotonic, &effects)
     case .workDone(let work): finish(work, at: context.monotonic, &effects)
     case .resources(let reading): cycle(reading, &context, &effects)
-    case .admin: if healing != nil { leave(at: context.monotonic, &effects) }
+    case .admin: if heals { leave(at: context.monotonic, &effects) }
     case .writeCompleted(let token):
       logWasWritten(token, at: context.monotonic, &effects)
       writeCompleted(token, &context, &effects)
@@ -140,8 +145,16 @@ public struct Mesh: Program {
     }
     guard hasHealed else { return }
     endStep(&context, &effects)
-    mustHeal = healing!.restart != nil || !healing!.reports.isEmpty
+    mustHeal = healing.restart != nil || !healing.reports.isEmpty
     if trace.isOn { traceLoop(after: input, at: context.monotonic, &effects) }
+  }
+
+  public mutating func prefetch(for message: borrowing MeshMessage) {
+    watch.prefetch()
+    switch message {
+    case .packet(let packet): routes.prefetchHop(to: packet.destination == id ? packet.source : packet.destination)
+    default: break
+    }
   }
 
   /// Whether the input is a hello or a packet to forward. They are nearly all inputs of a large mesh, and do not concern healing.
@@ -161,7 +174,7 @@ public struct Mesh: Program {
     steer(&effects) { $0.start(&$1) }
     let now = context.monotonic
     probe(&context, &effects) { $0.start(at: now, &$1, &$2) }
-    if healing != nil { beginHealing(recovered, &context, &effects) }
+    if heals { beginHealing(recovered, &context, &effects) }
     guard let hello = settings.value.hello else { return }
     if settings.value.phi != nil {
       // A neighbor's first hello may take two rounds: one until it starts, and one for its phase.
@@ -224,7 +237,7 @@ public struct Mesh: Program {
     case .registry(let registry): adopt(registry, from: sender, &effects)
     case .lessons(let parcel): learn(parcel, from: sender, &effects)
     case .learned(let number, let incarnation, let own):
-      healing?.learning.acknowledge(number, of: incarnation, by: sender, in: own)
+      if heals { healing.learning.acknowledge(number, of: incarnation, by: sender, in: own) }
     }
   }
 
@@ -241,9 +254,9 @@ public struct Mesh: Program {
     case .answer(let request): settle(request, .served(by: packet.source), &effects)
     case .refusal(let request): settle(request, .overloaded, &effects)
     case .council(let message):
-      healing?.council?.receive(message, from: packet.source, at: context.monotonic)
+      if heals { healing.council?.value.receive(message, from: packet.source, at: context.monotonic) }
     case .call(isAnswer: false): send(.call(isAnswer: true), to: packet.source, &effects)
-    case .call(isAnswer: true): healing?.hear(from: packet.source, at: context.monotonic)
+    case .call(isAnswer: true): if heals { healing.hear(from: packet.source, at: context.monotonic) }
     case .proposal(let decision): propose(decision, from: packet.source, &effects)
     case .advice(let message): receive(message, from: packet.source, &context, &effects)
     case .dependency(let message): receive(message, from: packet.source, at: context.monotonic, &effects)

@@ -26,8 +26,11 @@ extension Scenario.Measure {
     "Incidents that were still open at the end, a minute or more after their cause was gone.")
   package static let lessonsMissing = Scenario.Measure(
     "lessons_missing", .count, "Live nodes that did not know every lesson at the end.")
+  package static let falseDeathsOfHealthy = Scenario.Measure(
+    "false_deaths_of_healthy", .count,
+    "Those of `false_deaths` about a node that no fault had affected within 30 s.")
   package static let falseDeathsAtHealthy = Scenario.Measure(
-    "false_deaths_at_healthy", .count, "Those of `false_deaths` whose observer no fault had affected within 30 s.")
+    "false_deaths_at_healthy", .count, "Those of `false_deaths_of_healthy` whose observer was not affected either.")
   package static let remedies = Scenario.Measure(
     "remedies", .count, "Healing actions against faults, which leaves out `release` and `scale_down`.")
   package static let remediesPerIncident = Scenario.Measure(

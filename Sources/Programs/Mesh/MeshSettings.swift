@@ -93,7 +93,8 @@ extension MeshSettings: ProgramSettings {
   package static let heals = true
   package static let measures: [Scenario.Measure] = [
     .spreadTime, .detectionTime, .falseDeaths, .diagnosisTime, .healTime, .healRate, .falseAlarms, .wrongActions,
-    .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsAtHealthy, .remedies,
+    .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
+    .falseDeathsAtHealthy, .remedies,
     .remediesPerIncident, .repeatedRemedies, .handOvers, .handOverTime, .degradedAnswers,
   ]
   package static let faults: [any Fault.Type] = [Leave.self]

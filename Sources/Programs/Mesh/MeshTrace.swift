@@ -23,7 +23,8 @@ extension Mesh {
     gauges.set(
       .meshConnectivity, to: (nodes - members.deviations.count { $0.status == .dead }) * 1_000_000_000 / nodes)
     gauges.set(.meshSuspects, to: members.deviations.count { $0.status == .suspect })
-    guard let loop = healing?.loop else { return }
+    guard heals else { return }
+    let loop = healing.loop
     gauges.set(.mapekIncidentsOpen, to: loop.incidents.count)
     let resources: KeyValuePairs<StaticText, Series> = [
       "cpu": Series(.cpu, id), "memory": Series(.memory, id), "queue": Series(.queue, id),
@@ -43,9 +44,9 @@ extension Mesh {
   mutating func traceLoop(after input: Input<Mesh>, at now: Instant, _ effects: inout Effects<Mesh>) {
     switch input {
     case .started: break
-    case .timerFired(Self.cycleTimer) where healing!.reports.isEmpty: beginCycle(&effects)
+    case .timerFired(Self.cycleTimer) where healing.reports.isEmpty: beginCycle(&effects)
     case .resources: endCycle(at: now, &effects)
-    default: if !healing!.reports.isEmpty { endCycle(at: now, &effects) }
+    default: if !healing.reports.isEmpty { endCycle(at: now, &effects) }
     }
   }
 
@@ -71,18 +72,18 @@ extension Mesh {
       effects.report(.annotate(span(phase), "mape_k.phase", .text(name)))
     }
     var (anomalies, strategies, hasLearned) = (0, 0, false)
-    for report in healing!.reports {
+    for report in healing.reports {
       traceIncident(report, at: now, &effects)
       switch report {
       case .diagnosed: anomalies += 1
       case .began(_, _, _, let incident):
         strategies +=
-          healing!.loop.incidents.first { $0.id == incident }.map { RulePlanner.remedies(for: $0.cause).count } ?? 1
+          healing.loop.incidents.first { $0.id == incident }.map { RulePlanner.remedies(for: $0.cause).count } ?? 1
       case .checked, .threshold: hasLearned = true
       default: break
       }
     }
-    let readings = healing!.loop.monitor.readings
+    let readings = healing.loop.monitor.readings
     for reading in readings where reading.series.subject == id {
       effects.report(.annotate(span(.monitor), reading.series.attribute, .integer(reading.value)))
     }
@@ -105,7 +106,7 @@ extension Mesh {
       effects.report(.link(id.span, to: .key(span(.analyze))))
       guard cause.isFault else { return }
       effects.report(
-        .add(SeriesKey(.mapekAnomalies, cause.label, healing!.loop.mode == .critical ? "critical" : "warning")))
+        .add(SeriesKey(.mapekAnomalies, cause.label, healing.loop.mode == .critical ? "critical" : "warning")))
     case .began(let ticket, let remedy, let subject, let id):
       let action = SpanKey(remedy.traced.span, UInt64(ticket.rawValue), subject.rawValue)
       trace.actions[ticket] = now

@@ -95,8 +95,13 @@ package struct HealingStudy {
       injection.restored = .zero
       return
     }
-    // If requests still fail in the last window, there was no recovery.
-    guard lastBad < during - 1 else { return }
+    guard lastBad < during - 1 else {
+      // Requests failed in the last window, so there was no recovery. But if none has failed for most of the fault, there were only
+      // too few of them to show one.
+      let failure = hit[..<during].last { !$0.isOK }?.at ?? injection.from
+      injection.isEvaluated = failure - injection.from >= injection.until - failure || !hit[lastBad].isOK
+      return
+    }
     injection.restored = hit[lastBad - Self.window + 2].at - injection.from
   }
 
@@ -159,15 +164,19 @@ package struct HealingStudy {
 }
 
 extension HealingStudy {
-  /// - Parameter wrongObservers: each time that a node began to consider a member dead that was up.
-  func report(of scenario: Scenario, _ wrongObservers: some Sequence<(node: NodeID, at: Instant)>) -> HealingReport
-  {
-    let healthy = wrongObservers.count { node, at in
-      !injections.contains { $0.from <= at && at <= $0.until + Self.aftermath && $0.hosts.contains(node) }
+  func report(of scenario: Scenario, _ falseDeaths: some Sequence<FalseDeath>) -> HealingReport {
+    func isHealthy(_ node: NodeID, at time: Instant) -> Bool {
+      !injections.contains { $0.from <= time && time <= $0.until + Self.aftermath && $0.hosts.contains(node) }
     }
+    // The two kinds of false positives of Dadgar, Phillips and Currey, "Lifeguard", arXiv 1707.00788, section V.
+    let ofHealthy = falseDeaths.filter { isHealthy($0.member, at: $0.at) }
+    let atHealthy = ofHealthy.count { isHealthy($0.observer, at: $0.at) }
     return HealingReport(
       injections: injections, incidents: incidents.map(\.told),
-      figures: figures(of: scenario) + [Figures(.falseDeathsAtHealthy, [Double(healthy)])])
+      figures: figures(of: scenario) + [
+        Figures(.falseDeathsOfHealthy, [Double(ofHealthy.count)]),
+        Figures(.falseDeathsAtHealthy, [Double(atHealthy)]),
+      ])
   }
 
   package func figures(of scenario: Scenario) -> [Figures] {

@@ -80,8 +80,8 @@ struct HealingView: Sendable {
 
 // Optional chaining would copy the whole `Healing`.
 extension Mesh {
-  fileprivate var reports: [Report] { healing!.reports }
-  fileprivate var knownLessons: VersionVector { healing!.learning.lessons.known }
+  fileprivate var reports: [Report] { healing.reports }
+  fileprivate var knownLessons: VersionVector { healing.learning.lessons.known }
 }
 
 extension MeshChecker {
@@ -134,7 +134,8 @@ extension MeshChecker {
 
   /// Checks that nodes that know the same lessons have learned the same.
   private mutating func compareLessons(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
-    guard let lessons = program.healing?.learning.lessons else { return }
+    guard program.heals else { return }
+    let lessons = program.healing.learning.lessons
     var (known, content) = (Digest(), Digest())
     lessons.known.fold(into: &known)
     lessons.fold(into: &content)

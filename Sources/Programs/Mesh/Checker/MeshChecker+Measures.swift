@@ -25,7 +25,7 @@ extension MeshChecker: ProgramChecker {
   }
 
   package func healing(in scenario: Scenario, _ recording: Recording, until end: Instant) -> HealingReport? {
-    HealingStudy(scenario, recording, until: end, healingEvents).report(of: scenario, wrongObservers)
+    HealingStudy(scenario, recording, until: end, healingEvents).report(of: scenario, wrongClaims)
   }
 
   /// A node that is up but outside the healed core may be unreachable.

@@ -5,6 +5,12 @@ import Routing
 import Scenarios
 import Telemetry
 
+/// A node began to consider a member dead that was up.
+struct FalseDeath: Sendable {
+  let observer, member: NodeID
+  let at: Instant
+}
+
 /// Checks a mesh. The checker knows which nodes are up, while the nodes have to find that out. It records since when
 /// each node has been right about each other one, which is how detection and agreement are measured.
 public struct MeshChecker: Checker {
@@ -20,9 +26,8 @@ public struct MeshChecker: Checker {
   var step = DetectorInput()
   /// For each crash, the time until the first node considered the member suspect or dead.
   package private(set) var detections: [Nanoseconds] = []
-  /// Each time that a node began to consider a member dead that was up.
-  private(set) var wrongObservers: ContiguousArray<(node: NodeID, at: Instant)> = []
-  package var falseDeaths: UInt64 { UInt64(wrongObservers.count) }
+  private(set) var wrongClaims: ContiguousArray<FalseDeath> = []
+  package var falseDeaths: UInt64 { UInt64(wrongClaims.count) }
   public private(set) var violations: [Violation] = []
 
   private struct Truth {
@@ -71,6 +76,13 @@ public struct MeshChecker: Checker {
     if !effects.items.isEmpty { survey(effects, program, process, now) }
     if program.registry.version != healing.nodes[process].version { compareRegistry(program, process, now) }
     if program.hasHealed { follow(program, process, now) }
+  }
+
+  public func prefetch(process: Int) {
+    truths.prefetch(process)
+    views.prefetch(process)
+    detectors.prefetch(process)
+    healing.nodes.prefetch(process)
   }
 
   public mutating func observeCrash(process: Int, at now: Instant) {
@@ -192,7 +204,7 @@ public struct MeshChecker: Checker {
         """)
     }
     if update.status == .dead, former?.status != .dead, truths[member].isUp {
-      wrongObservers.append((NodeID(UInt32(process)), now))
+      wrongClaims.append(FalseDeath(observer: NodeID(UInt32(process)), member: update.node, at: now))
     }
     if update.status != former?.status ?? .alive { note(update.status, of: member, at: process, now) }
   }

@@ -1,0 +1,35 @@
+import Kernel
+import Node
+import Primitives
+
+/// In a large cluster each event is for another process, whose state is not in the processor's cache. Most of the time of a step
+/// would be spent waiting for memory, so the state is requested while earlier events run.
+extension Simulation {
+  /// Measured with meshes: at 1,000 nodes prefetching costs as much as it saves.
+  @inlinable
+  var isLarge: Bool { processes.count >= 2_000 }
+
+  /// Requests the process of a later event. The process of an earlier one has arrived by now, and can request what it refers to.
+  @inlinable
+  mutating func prefetch() {
+    switch queue.peek(ahead: 3) {
+    case .delivery(let delivery)?:
+      links.links.prefetch(Int(delivery.link), bytes: 64)
+      prefetch(process: Int(delivery.to))
+    case .timer(let process, _)?, .work(let process)?: prefetch(process: Int(process))
+    default: break
+    }
+    if case .delivery(let delivery)? = queue.peek(ahead: 1) {
+      processes[Int(delivery.to)].program.prefetch(for: delivery.message)
+    }
+  }
+
+  @inlinable
+  @inline(__always)
+  func prefetch(process index: Int) {
+    processes.prefetch(index)
+    clocks.prefetch(index)
+    draws.prefetch(index)
+    checker.prefetch(process: index)
+  }
+}
