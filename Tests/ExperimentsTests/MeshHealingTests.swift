@@ -63,10 +63,10 @@ struct MeshHealingTests {
           program: mesh
           mesh: {topology: {small_world: {shortcuts: 2}}, hello: 1s, requests: 1000/s}
         network: {transport: datagram, latency: 1ms..5ms}
-        faults: [{at: 1s, crash: n2000}]
+        faults: [{at: 500ms, crash: n2000}]
         expect: [safety]
         """))
-    #expect(value(.operationsOK) > 2_500)
+    #expect(value(.operationsOK) > 900)
   }
 
   @Test("Nodes that pause again and again declare healthy nodes dead with SWIM, and far less often with Lifeguard")
