@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Prints the tables of results/mesh.md: results/mesh.py PROGRAM FOLDER. A second call continues the runs in FOLDER."""
+import json
 import subprocess
 import sys
 
@@ -24,10 +25,24 @@ def table(out, measures):
 
 
 def pair(policy, other, out, seeds, settings):
-    """Runs both policies on the same seeds. Returns for each fault the difference in availability, and its p."""
+    """Runs both policies on the same seeds. Returns for each fault its name, the difference in availability, and its p."""
     text = run("pair", experiments, "--without", f"{healing}.policy={other}", "--seeds", f"1..{seeds}", "--out", out,
-               settings=[f"{healing}.policy={policy}", *settings])
-    return [[cell.strip() for cell in line.split("|")[-3:-1]] for line in text.splitlines() if line.startswith("| heal")]
+               "--timeout", "10m", settings=[f"{healing}.policy={policy}", *settings])
+    rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in text.splitlines() if line.startswith("| heal")]
+    return [[row[0], *row[-2:]] for row in rows]
+
+
+def means(out):
+    """The mean availability for each fault, with all its digits."""
+    points = json.loads(run("results", out, "--format", "json"))["points"]
+    return {point["scenario"]: next(each for each in point["measures"] if each["measure"] == "availability")["mean"]["value"]
+            for point in points}
+
+
+def join(*tables):
+    """For each fault of the first table, its row in each of the tables."""
+    by_fault = [{row[0]: row for row in rows} for rows in tables]
+    return [[rows[fault] for rows in by_fault] for fault in by_fault[0]]
 
 
 def show(*rows):
@@ -60,19 +75,20 @@ show(["detector, suspicion time", "loss", "detection time", "false deaths of hea
 print("### The best that a choice can gain\n")
 ten = "sweep.vary={cluster.nodes: [10]}"
 remedies = ["restart", "failover", "quarantine", "throttle", "reroute", "reweight", "degrade"]
-alone = []
 for remedy in remedies:
     # Unlike the rules, `experience` may use each remedy that `what_if` may use. With only one of them it has nothing to choose.
     run("sweep", experiments, "--seeds", "1..20", "--no-report", "--out", f"{folder}/only-{remedy}",
         settings=[f"{healing}.policy=experience", f"{healing}.remedies=[{remedy}, release]", ten])
-    alone.append(table(f"{folder}/only-{remedy}", "availability"))
 at_once = pair("what_if", "rules", f"{folder}/at-once", 20, [ten, f"{healing}.simulation_time=1ms"])
+alone, with_rules = {remedy: means(f"{folder}/only-{remedy}") for remedy in remedies}, means(f"{folder}/at-once/without")
 rows = []
-for rules, difference, *each in zip(table(f"{folder}/at-once/without", "availability"), at_once, *alone):
-    shares = [float(row[-1].split()[0]) for row in each]
-    best = shares.index(max(shares))
-    rows.append([rules[0], rules[-1], remedies[best] if max(shares) > min(shares) else "none helps", each[best][-1], *difference])
-show(["fault", "rules", "the best single remedy", "its availability", "what_if − rules, at 1 ms", "p"], *rows)
+for rules, difference in join(table(f"{folder}/at-once/without", "availability"), at_once):
+    fault = rules[0]
+    shares = {remedy: alone[remedy][fault] for remedy in remedies}
+    best = max(shares, key=shares.get)
+    name = best if shares[best] > min(shares.values()) else "none helps"
+    rows.append([fault, rules[-1], name, f"{shares[best] - with_rules[fault]:+.3f} %".replace("-", "−"), *difference[1:]])
+show(["fault", "rules", "the best single remedy", "its mean − rules", "what_if − rules, at 1 ms", "p"], *rows)
 
 for nodes, (seeds, more) in sizes.items():
     print(f"### {nodes:,} nodes, {seeds} seeds\n")
@@ -82,7 +98,7 @@ for nodes, (seeds, more) in sizes.items():
     what_if, rules, experience, none = (
         table(f"{out}-{policy}/{side}", "availability") for policy in ("what_if", "experience") for side in ("with", "without"))
     show(["fault", "none", "rules", "experience", "what_if", "what_if − rules", "p"],
-         *([a[0], a[-1], b[-1], c[-1], d[-1], *difference] for a, b, c, d, difference in zip(none, rules, experience, what_if, differences)))
+         *([a[0], a[-1], b[-1], c[-1], d[-1], *difference[1:]] for a, b, c, d, difference in join(none, rules, experience, what_if, differences)))
     details = ["diagnosis_time", "heal_time", "heal_rate", "remedies", "wrong_actions", "false_alarms"]
     show(["with the rules", *(name.replace("_", " ") for name in details)],
          *([row[0], *row[-len(details):]] for row in table(f"{out}-what_if/without", ",".join(details))))

@@ -64,8 +64,10 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
       if isMine { mine += 1 }
       if isTheirs { theirs += 1 }
     }
-    defer { entries = joined }
-    return entries != joined
+    // An unchanged map keeps its storage, so that comparing it with an earlier copy takes constant time.
+    guard entries != joined else { return false }
+    entries = joined
+    return true
   }
 
   @inlinable
@@ -74,6 +76,21 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
   /// The index of the key, or the index at which it would be inserted.
   @inlinable
   func place(of key: Key) -> Int { entries.indices.partitioningIndex { entries[$0].key >= key } }
+}
+
+extension AscendingMap where Value: Comparable {
+  /// The entries that `other` lacks, or for which it has a lower value.
+  @inlinable
+  func exceeding(_ other: AscendingMap) -> AscendingMap {
+    var (greater, place) = (AscendingMap(), 0)
+    for entry in entries {
+      while place < other.count, other.entries[place].key < entry.key { place += 1 }
+      if !other.holds(entry.key, at: place) || other.entries[place].value < entry.value {
+        greater.entries.append(entry)
+      }
+    }
+    return greater
+  }
 }
 
 extension AscendingMap: WireValue where Key: WireValue, Value: WireValue {

@@ -52,6 +52,15 @@ extension CausalCRDT {
     return Self(missing, context.subtracting(store.dots).merged(with: missing.dots))
   }
 
+  /// The part of this value that would change `known` in a merge: the dots and entries that it lacks, and the dots of its entries that
+  /// were removed here.
+  @inlinable package func subtracting(_ known: Self) -> Self {
+    var dots = context.subtracting(known.context)
+    let removed = context.subtracting(store.dots).subtracting(dots)
+    if !removed.isEmpty { dots.merge(removed.subtracting(removed.subtracting(known.store.dots))) }
+    return Self(store.entries(missingFrom: known.context), dots)
+  }
+
   @inlinable public var wireSize: Int { store.wireSize + context.wireSize }
 
   @inlinable public func encode(into writer: inout WireWriter) {

@@ -6,6 +6,7 @@ public struct CausalContext: Sendable {
     let replica: ReplicaID
     var first: UInt64, last: UInt64
 
+    func begins(before other: Span) -> Bool { (replica, first) < (other.replica, other.first) }
     func ends(before dot: Dot) -> Bool { (replica, last) < (dot.replica, dot.number) }
   }
 
@@ -16,7 +17,7 @@ public struct CausalContext: Sendable {
 
   /// - Parameter spans: in any order; they may overlap.
   @usableFromInline init(_ spans: some Sequence<Span>) {
-    for span in spans.sorted(by: { ($0.replica, $0.first) < ($1.replica, $1.first) }) { append(span) }
+    for span in spans.sorted(by: { $0.begins(before: $1) }) { append(span) }
   }
 
   public var isEmpty: Bool { spans.isEmpty }
@@ -94,9 +95,18 @@ extension CausalContext: CRDT {
   @discardableResult
   public mutating func merge(_ other: CausalContext) -> Bool {
     guard other.spans.count > 8 else { return other.spans.reduce(false) { insert($1) || $0 } }
-    let before = self
-    self = CausalContext(spans + other.spans)
-    return self != before
+    var (union, place) = (CausalContext(), 0)
+    for span in spans {
+      while place < other.spans.count, other.spans[place].begins(before: span) {
+        union.append(other.spans[place])
+        place += 1
+      }
+      union.append(span)
+    }
+    for span in other.spans[place...] { union.append(span) }
+    guard union != self else { return false }
+    self = union
+    return true
   }
 
   public func encode(into writer: inout WireWriter) {

@@ -20,6 +20,13 @@ public struct GCounter: Sendable {
     delta.counts[replica] = count
     return delta
   }
+
+  /// The part of this value that would change `known` in a merge.
+  package func subtracting(_ known: GCounter) -> GCounter {
+    var delta = GCounter()
+    delta.counts = counts.exceeding(known.counts)
+    return delta
+  }
 }
 
 extension GCounter: CRDT {
@@ -67,6 +74,13 @@ public struct PNCounter: Sendable {
     } else {
       delta.down = down.add(amount.magnitude, by: replica)
     }
+    return delta
+  }
+
+  /// The part of this value that would change `known` in a merge.
+  package func subtracting(_ known: PNCounter) -> PNCounter {
+    var delta = PNCounter()
+    (delta.up, delta.down) = (up.subtracting(known.up), down.subtracting(known.down))
     return delta
   }
 }

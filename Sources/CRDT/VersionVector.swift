@@ -31,6 +31,13 @@ public struct VersionVector: Sendable {
   public func covers(_ other: VersionVector) -> Bool {
     other.counts.entries.allSatisfy { $0.value <= self[$0.key] }
   }
+
+  /// The part of this value that would change `known` in a merge.
+  package func subtracting(_ known: VersionVector) -> VersionVector {
+    var delta = VersionVector()
+    delta.counts = counts.exceeding(known.counts)
+    return delta
+  }
 }
 
 extension VersionVector: CRDT {

@@ -25,6 +25,20 @@ struct TypeTests {
     #expect(grows.value == .max)
   }
 
+  @Test("Merging two causal contexts with many gaps gives the union of their dots", arguments: 1...20)
+  func manyGaps(seed: Int) {
+    var numbers = Numbers(seed)
+    var (one, two, union) = (CausalContext(), CausalContext(), CausalContext())
+    for index in 0..<120 {
+      let dot = Dot(numbers.next(below: 2) == 0 ? a : b, UInt64(1 + numbers.next(below: 80)))
+      if index.isMultiple(of: 2) { one.insert(dot) } else { two.insert(dot) }
+      union.insert(dot)
+    }
+    #expect(two.ranges.count > 8, "fewer ranges are inserted one by one")
+    let changes = [one.merge(two), one.merge(two)]
+    #expect(one == union && changes == [true, false])
+  }
+
   @Test("An addition wins over a concurrent removal, and loses to a removal that knew of it")
   func addWins() {
     var (one, two) = (ORSet<UInt64>(), ORSet<UInt64>())

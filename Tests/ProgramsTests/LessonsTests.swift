@@ -83,6 +83,8 @@ struct LessonsTests {
         #expect(both == other.merged(with: one), "merging is commutative")
         var changed = one
         #expect(changed.merge(other) == (both != one), "whether something came by it is told")
+        #expect(one.merged(with: other.subtracting(one)) == both, "the new part has the effect of the whole")
+        #expect(other.subtracting(both) == Lessons(), "nothing of a merged state is new")
       }
     }
     func any() -> Lessons { states[Int(dice.below(UInt64(states.count)))] }
@@ -182,6 +184,26 @@ struct LearningTests {
     #expect(one.parcel(for: NodeID(1)).map { $0.content.receiver == 0 } == true, "the change alone")
     Self.tell(&other, by: &one, 0, 1)
     #expect(other.experience[.runaway, .restart].tries == 1 && other.lessons == one.lessons)
+  }
+
+  @Test("A node passes on only the part of a parcel that was new to it")
+  func news() throws {
+    var nodes = (0..<3).map { Learning(id: NodeID($0), incarnation: 0) }
+    func tell(_ from: Int, _ to: Int) {
+      var sender = nodes[from]
+      Self.tell(&nodes[to], by: &sender, UInt32(from), UInt32(to))
+      nodes[from] = sender
+    }
+    for report in LessonsTests.reports { nodes[0].learn(report, at: .zero) }
+    tell(0, 1)
+    tell(1, 2)
+    // A new neighbor sends its whole state, in which one lesson is new.
+    var newcomer = Learning(id: NodeID(3), incarnation: 0)
+    Self.tell(&newcomer, by: &nodes[0], 0, 3)
+    newcomer.learn(LessonsTests.reports[4], at: .zero)
+    Self.tell(&nodes[1], by: &newcomer, 3, 1)
+    var alone = LessonsTests.Pupil(3)
+    #expect(try #require(nodes[1].parcel(for: NodeID(2))).content.state == alone.learn(LessonsTests.reports[4]))
   }
 
   @Test("A restarted node abandons the open incidents of its earlier incarnation", arguments: [true, false])

@@ -108,6 +108,22 @@ package struct Lessons: Sendable {
     return delta
   }
 
+  /// The part of these lessons that would change `other` in a merge.
+  package func subtracting(_ other: Lessons) -> Lessons {
+    var delta = Lessons()
+    for entry in counts.entries {
+      let known = other.counts[entry.key]
+      let counter = entry.value.subtracting(known ?? GCounter())
+      if known == nil || counter != GCounter() { delta.counts[entry.key] = counter }
+    }
+    delta.open = open.subtracting(other.open)
+    delta.balance = balance.subtracting(other.balance)
+    delta.thresholds = thresholds.subtracting(other.thresholds)
+    if other.latest.merged(with: latest) != other.latest { delta.latest = latest }
+    delta.known = known.subtracting(other.known)
+    return delta
+  }
+
   /// Combines the lower half of the node's number, its incarnation, and the lower half of the incident's number.
   private static func name(_ id: Incident.ID, of replica: ReplicaID) -> UInt64 {
     replica.rawValue << 16 & 0xFFFF_FFFF_FFFF_0000 | UInt64(id.rawValue & 0xFFFF)
@@ -209,10 +225,13 @@ package struct Learning: Sendable {
   ) -> (number: UInt64, incarnation: UInt32)? {
     sync.observe(neighbour, in: parcel.incarnation)
     guard sync.canMerge(parcel) else { return nil }
-    if lessons.merge(parcel.state) {
-      if let last = parcel.state.lastMoment { clock.receive(last) }
-      sync.record(parcel.state, from: ReplicaID(neighbour, incarnation: parcel.incarnation))
-      if let delta = lessons.abandon(as: replica) { sync.record(delta) }
+    // Only the new part is kept and passed on. In a mesh with cycles, whole parcels would soon be as large as the state (Enes et al.,
+    // "Efficient synchronization of state-based CRDTs", 2019: removal of redundant state).
+    let delta = parcel.state.subtracting(lessons)
+    if lessons.merge(delta) {
+      if let last = delta.lastMoment { clock.receive(last) }
+      sync.record(delta, from: ReplicaID(neighbour, incarnation: parcel.incarnation))
+      if let removal = lessons.abandon(as: replica) { sync.record(removal) }
       experience = lessons.experience
     }
     return (parcel.number, sync.incarnation)
