@@ -87,7 +87,9 @@ for rules, difference in join(table(f"{folder}/at-once/without", "availability")
     shares = {remedy: alone[remedy][fault] for remedy in remedies}
     best = max(shares, key=shares.get)
     name = best if shares[best] > min(shares.values()) else "none helps"
-    rows.append([fault, rules[-1], name, f"{shares[best] - with_rules[fault]:+.3f} %".replace("-", "−"), *difference[1:]])
+    gain = round(shares[best] - with_rules[fault], 3)
+    gain = f"{gain:+.3f} %".replace("-", "−") if gain else "0 %"
+    rows.append([fault, rules[-1], name, gain, *difference[1:]])
 show(["fault", "rules", "the best single remedy", "its mean − rules", "what_if − rules, at 1 ms", "p"], *rows)
 
 for nodes, (seeds, more) in sizes.items():

@@ -126,7 +126,7 @@ struct AlertsCommand: AsyncParsableCommand {
       display.clear()
       if !quiet { Terminal.tell("\(DrawnRun.attachment(in: folder))\n") }
     }
-    defer { display.finishRun(failed: false) }
+    defer { display.finishRun() }
     return try RehearsedRun(result.recording, until: result.end, evaluation, engine.rules, every: interval) {
       omitted in
       var other = scenario

@@ -78,7 +78,7 @@ struct CoverageCommand: AsyncParsableCommand {
     try await inOrder(count: seeds.count, jobs: jobs.count) { place -> ([UInt64], [MarkCount], Verdict)? in
       let run = Run(file.scenario, seed: seeds.lowerBound + UInt64(place), telemetry: .off, coverage: true)
       guard let result = try? run.perform(progress: display.follow(file.scenario)) else { return nil }
-      display.finishRun(failed: result.verdict != .pass)
+      display.finishRun(result.verdict)
       return (result.states, result.marks, result.verdict)
     } take: { place, reached in
       guard let (states, marks, verdict) = reached else {

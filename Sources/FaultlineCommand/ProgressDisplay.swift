@@ -1,5 +1,6 @@
 import Experiments
 import Foundation
+import Outcomes
 import Primitives
 import Reports
 import Scenarios
@@ -50,6 +51,7 @@ package final class ProgressDisplay: Sendable {
     var events: UInt64 = 0
     var runs: UInt64 = 0
     var failures: UInt64 = 0
+    var inconclusive: UInt64 = 0
   }
 
   private let line: StatusLine
@@ -77,10 +79,12 @@ package final class ProgressDisplay: Sendable {
     }
   }
 
-  package func finishRun(failed: Bool) {
+  /// - Parameter verdict: nil if the command does not report the verdicts of its runs.
+  package func finishRun(_ verdict: Verdict? = nil) {
     counts.withLock { counts in
       counts.runs += 1
-      if failed { counts.failures += 1 }
+      if verdict?.isFailure == true { counts.failures += 1 }
+      if verdict == .inconclusive { counts.inconclusive += 1 }
     }
     show()
   }
@@ -99,6 +103,7 @@ package final class ProgressDisplay: Sendable {
 
   private func text(_ done: ProgressLine.Done, _ counts: Counts) -> String {
     var progress = ProgressLine(done, failures: counts.failures)
+    progress.inconclusive = counts.inconclusive
     let (seconds, fraction) = ((ContinuousClock.now - start) / .seconds(1), progress.fraction)
     if StatusLine.isWatched { return "progress: \(Int(fraction * 100))" }
     if counts.events > 0 {

@@ -94,7 +94,7 @@ struct Runner {
         result, summary, draws: !command.noReport && !isLong, gzips: command.gzip,
         while: { !Interruption.isRequested })
     }
-    display.finishRun(failed: summary.verdict != .pass)
+    display.finishRun(summary.verdict)
     return summary
   }
 

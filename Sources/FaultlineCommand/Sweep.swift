@@ -69,7 +69,7 @@ struct Sweep {
       let row = try row(job, outcome)
       let point = grid.points[job.point]
       try keeper.keep((set: sets[point.set], point: point.number, run: row))
-      progress.finishRun(failed: row.summary.verdict != .pass)
+      progress.finishRun(row.summary.verdict)
       if failsFast, row.summary.verdict.isFailure { stop = .failed }
       return stop == .done
     } tick: {

@@ -113,7 +113,7 @@ struct YardsticksCommand: ParsableCommand {
     _ display: ProgressDisplay
   ) -> CaseSample? {
     let tick: @Sendable (Int) -> Bool = { finished in
-      for _ in 0..<finished { display.finishRun(failed: false) }
+      for _ in 0..<finished { display.finishRun() }
       return !Interruption.isRequested
     }
     return switch yardstick.trials {

@@ -115,7 +115,7 @@ struct Parity: AsyncParsableCommand {
     try Terminal.print(ParityTable.header)
     for live in scenarios {
       let row = try await ParityTable.row(live, options.keep(options.perform(live, display)))
-      display.finishRun(failed: false)
+      display.finishRun()
       display.clear()
       try Terminal.print(row)
     }

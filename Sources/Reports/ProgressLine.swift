@@ -14,8 +14,9 @@ package struct ProgressLine: Sendable {
   package var seedsPerSecond: Double?
   /// The estimated real time that is left.
   package var remaining: Nanoseconds?
-  /// The number of runs so far that did not pass.
+  /// The number of runs so far that failed, and of those that were inconclusive.
   package var failures: UInt64
+  package var inconclusive: UInt64 = 0
 
   package init(
     _ done: Done, eventsPerSecond: Double? = nil, remaining: Nanoseconds? = nil, failures: UInt64 = 0
@@ -40,7 +41,8 @@ package struct ProgressLine: Sendable {
   /// first.
   package func text(style: TerminalStyle, width: Int) -> String {
     var parts = [amount]
-    if failures > 0 { parts.insert("\(HumanFormat.count(failures))\u{A0}failed", at: 1) }
+    if failures > 0 { parts.append("\(HumanFormat.count(failures))\u{A0}failed") }
+    if inconclusive > 0 { parts.append("\(HumanFormat.count(inconclusive))\u{A0}inconclusive") }
     if let remaining, fraction < 1 { parts.append("\(HumanFormat.duration(remaining.count)) left") }
     if let seedsPerSecond { parts.append("\(HumanFormat.figure(seedsPerSecond, unit: ""))\u{A0}seeds/s") }
     if let eventsPerSecond { parts.append("\(HumanFormat.rate(eventsPerSecond))\u{A0}events/s") }
@@ -55,8 +57,8 @@ package struct ProgressLine: Sendable {
     }
     var line = TerminalText(style: style, width: width)
     let (full, empty) = bar(cells)
-    line.verbatim(
-      [Piece(full, failures > 0 ? .bad : .good), Piece(empty, .faint), Piece("  "), Piece(rest())])
+    let tone: Tone = failures > 0 ? .bad : inconclusive > 0 ? .doubtful : .good
+    line.verbatim([Piece(full, tone), Piece(empty, .faint), Piece("  "), Piece(rest())])
     return String(line.text.dropLast())
   }
 

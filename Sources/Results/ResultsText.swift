@@ -71,7 +71,7 @@ extension Page {
       let seeds = HumanFormat.count(UInt64(group.seeds), "seed")
       let settings = group.settings.isEmpty ? "" : " at \(group.settings)"
       let who = named ? "\(group.scenario), \(seeds)" : seeds
-      item(group.verdict.mark, who, [Piece(" \(group.fingerprint)", .faint)])
+      item(group.verdict.mark, "\(who):", [Piece(" \(group.fingerprint)", .faint)])
       terminal.line([Piece("seed\u{A0}\(group.seed)\(settings) \(group.sentence).")], indent: 4)
       terminal.verbatim([Piece(group.replay, .accent)], indent: 4)
       if let artifacts = group.artifacts { terminal.verbatim([Piece(artifacts, .accent)], indent: 4) }

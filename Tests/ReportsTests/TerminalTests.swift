@@ -244,6 +244,9 @@ struct TerminalTests {
         == "  ████████▎░░░░░░░░░░░░░░░░   33 %  13.3 s of 40 s  3.00 s left  1.20 M events/s")
     let sweep = ProgressLine(.runs(1_000, of: 1_000), remaining: .seconds(3), failures: 1)
     #expect(sweep.text(style: .plain, width: 60) == "  ███████████████  100 %  1,000 of 1,000 runs  1 failed")
+    var doubtful = ProgressLine(.runs(10, of: 10))
+    doubtful.inconclusive = 7
+    #expect(doubtful.text(style: .plain, width: 60) == "  ███████████████  100 %  10 of 10 runs  7 inconclusive")
     #expect(ProgressLine(.runs(0, of: 0)).fraction == 1)
   }
 
