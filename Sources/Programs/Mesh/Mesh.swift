@@ -80,6 +80,13 @@ public struct Mesh: Program {
   /// Whether healing is configured.
   package var heals: Bool { boxedHealing != nil }
 
+  #if DEBUG
+  // Without optimization, Swift 6.3 destroys a copy of a large value through the frame of a `_read` accessor after it has freed that frame.
+  package internal(set) var healing: Healing {
+    get { boxedHealing!.value }
+    _modify { yield &boxedHealing!.value }
+  }
+  #else
   /// Not optional, because reading a part of an optional value copies all of it.
   ///
   /// - Precondition: `heals`.
@@ -87,6 +94,7 @@ public struct Mesh: Program {
     @inline(__always) _read { yield boxedHealing!.value }
     @inline(__always) _modify { yield &boxedHealing!.value }
   }
+  #endif
 
   /// The owner of a key, according to this node's registry.
   package func owner(of key: UInt64) -> NodeID { registry.owner(of: key, nodes: settings.value.topology.nodes) }
