@@ -1,10 +1,15 @@
 #!/usr/bin/env python3
 """Prints the tables of results/mesh.md: results/mesh.py PROGRAM FOLDER. A second call continues the runs in FOLDER."""
 import json
+import shutil
 import subprocess
 import sys
 
+if len(sys.argv) != 3:
+    sys.exit(f"error: found {len(sys.argv) - 1} arguments; expected two: results/mesh.py PROGRAM FOLDER")
 program, folder = sys.argv[1:]
+if not shutil.which(program):
+    sys.exit(f"error: {program}: there is no such program; expected one such as ./faultline")
 experiments, healing = "scenarios/mesh/experiments", "cluster.mesh.healing"
 # Long routes and many hellos would make the largest mesh take hours.
 sizes = {10: (20, []), 100: (20, []), 1000: (10, ["cluster.mesh.topology={small_world: {shortcuts: 1}}", "cluster.mesh.hello=1s"])}
