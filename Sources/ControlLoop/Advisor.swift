@@ -12,17 +12,19 @@ public enum Policy: String, Hashable, Sendable, CaseIterable {
   case whatIf = "what_if"
 }
 
-/// Where remedies are chosen (Weyns et al., "On patterns for decentralized control in self-adaptive systems", 2013). Each node
-/// measures, diagnoses and acts by itself in all of them.
+/// Where the loops run (Weyns et al., "On patterns for decentralized control in self-adaptive systems", 2013).
 public enum Arrangement: String, Hashable, Sendable, CaseIterable {
+  /// Each node has its own loop.
   case node
-  /// One node of each region chooses for all of it.
+  /// One node of each region is the `Supervisor` of all of it.
   case region
-  /// A node chooses remedies that are not disruptive, and its region the others. The central node takes over if the region does not
+  /// Each node has its own loop, which asks its region before a disruptive remedy. The central node takes over if the region does not
   /// answer, or sees a storm.
   case hierarchy
-  /// One node chooses for all.
+  /// One node is the `Supervisor` of all.
   case central
+
+  public var hasSupervisors: Bool { self == .region || self == .central }
 }
 
 /// A loop applies at most `remedies` disruptive remedies to one node within `window`.
@@ -81,7 +83,7 @@ public enum Advice: Hashable, Sendable {
 
 extension LoopSettings {
   func needsAdvice(on remedies: [Remedy]) -> Bool {
-    arrangement != .node || mayCauseStorm(remedies) || policy != .rules && remedies.count > 1
+    arrangement == .hierarchy || mayCauseStorm(remedies) || policy != .rules && remedies.count > 1
   }
 
   /// The time that an advisor takes for a question.

@@ -17,6 +17,15 @@ extension ControlLoop {
     for ending in executor.advance(at: now, shared.value, &orders) { record(ending, at: now, &orders) }
   }
 
+  /// Gives up all actions and incidents, and forgets the readings, because no more of them arrive. The planner keeps the earlier
+  /// remedies, so its limits still hold if the node returns.
+  mutating func withdraw(at now: Instant, _ orders: inout Outbox<Order>) {
+    executor.cancelAll(&orders)
+    while !incidents.isEmpty { end(0, isHealed: false, at: now, &orders) }
+    (monitor, analyzer, planAt, nextWake) = (Monitor(), Analyzer(), nil, nil)
+    updateMode(&orders)
+  }
+
   // MARK: Incidents
 
   /// Opens an incident for each new cause, and updates the incidents that are already open.

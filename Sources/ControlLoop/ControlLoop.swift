@@ -141,6 +141,19 @@ public struct ControlLoop<Planner: Planning>: Sendable {
 
   // MARK: State
 
+  /// The cause against which an action is in progress; nil if it has ended.
+  public func cause(of ticket: Ticket) -> Cause? { incidents.first { $0.state == .acting(ticket) }?.cause }
+
+  /// A question of this loop with the node's situation, to which it adds the failures of the subject.
+  public func question(_ question: Question, in situation: Situation) -> Question {
+    var question = question
+    question.situation = situation
+    question.situation[.failures] =
+      monitor.readings.first { $0.series.subject == question.subject && $0.series.metric.cause == question.cause }?
+      .value ?? 0
+    return question
+  }
+
   /// Whether a cycle has nothing to do.
   var isQuiet: Bool { incidents.isEmpty && analyzer.isQuiet && executor.isIdle && nextWake == nil }
 

@@ -162,6 +162,14 @@ public struct Executor: Hashable, Sendable {
     return true
   }
 
+  /// Cancels all actions, including attempts in progress. The breakers do not count them.
+  mutating func cancelAll(_ orders: inout Outbox<Order>) {
+    for action in actions where !action.isHeld {
+      orders.append(.report(.ended(action.ticket, action.remedy, action.subject, .failed, for: action.incident)))
+    }
+    (actions, heldUntil) = ([], nil)
+  }
+
   private mutating func end(
     _ place: Int, _ outcome: ActionOutcome, at now: Instant, _ settings: LoopSettings, _ orders: inout Outbox<Order>
   ) -> Ending {

@@ -32,8 +32,24 @@ struct Rows: Hashable, Sendable {
 
   /// The index of the link from `node` to `neighbour` in `neighbours` and `costs`; nil if there is none. O(log degree).
   func position(of neighbour: Int, in node: Int) -> Int? {
-    let row = row(node)
-    let place = row.partitioningIndex { Int(neighbours[$0]) >= neighbour }
-    return place < row.upperBound && Int(neighbours[place]) == neighbour ? place : nil
+    neighbours.position(of: neighbour, in: row(node))
+  }
+}
+
+extension ContiguousArray<UInt16> {
+  /// The index of the value in an ascending part of the array; nil if it is not there. This runs twice for each message of a mesh. The
+  /// loop has no branch that depends on the values, because the processor would mispredict half of them.
+  func position(of value: Int, in part: Range<Int>) -> Int? {
+    guard !part.isEmpty else { return nil }
+    precondition(part.lowerBound >= 0 && part.upperBound <= count, "the part is within the array")
+    return withUnsafeBufferPointer { values in
+      var (first, length) = (part.lowerBound, part.count)
+      while length > 1 {
+        let half = length &>> 1
+        first &+= half & ((Int(values[first &+ half]) &- value &- 1) &>> 63)
+        length &-= half
+      }
+      return Int(values[first]) == value ? first : nil
+    }
   }
 }

@@ -173,8 +173,9 @@ public struct Neighbours: RandomAccessCollection, Sendable {
 
   /// The index of a node among the neighbors; nil if it is not one of them. O(log n).
   public func position(of node: NodeID) -> Int? {
-    let place = (0..<count).partitioningIndex { self[$0] >= node }
-    return place < count && self[place] == node ? place : nil
+    guard let missing else { return listed.position(of: node.index, in: row).map { $0 - row.lowerBound } }
+    guard node.index != missing, node.index <= count else { return nil }
+    return node.index < missing ? node.index : node.index - 1
   }
 
   public subscript(position: Int) -> NodeID {

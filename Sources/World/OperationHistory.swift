@@ -55,18 +55,16 @@ import Telemetry
   func history(endingAt end: Instant, _ request: (UInt64) -> P.Request) -> [HistoryEvent] {
     var events: [HistoryEvent] = []
     events.reserveCapacity(lines.count + open.count)
-    var (answered, lost) = (0, 0)
-    for position in 0..<lines.count {
-      let line = lines[position]
+    var (responses, lost) = (responses.all.makeIterator(), 0)
+    for line in lines.all {
       let request = request(line.number)
       var kind = HistoryEvent.Kind.invoke
       var fields: [(name: StaticText, value: HistoryValue)]
       switch line.fact {
       case .invoked: fields = request.arguments
       case .answered:
-        kind = .outcome(responses[answered].kind)
-        fields = responses[answered].results
-        answered += 1
+        guard let response = responses.next() else { preconditionFailure("each answered operation has a response") }
+        (kind, fields) = (.outcome(response.kind), response.results)
       case .lost:
         kind = .outcome(.info)
         fields = [("error", .text(reasons[lost].description))]
@@ -107,9 +105,6 @@ import Telemetry
     last.append(element)
   }
 
-  @inlinable
-  subscript(position: Int) -> Element {
-    let chunk = position / Self.size
-    return chunk < full.count ? full[chunk][position % Self.size] : last[position % Self.size]
-  }
+  /// A copy of all elements. Generic code reads it much faster than the chunks.
+  var all: [Element] { (full + [last]).reduce(into: []) { $0.append(contentsOf: $1) } }
 }

@@ -1,11 +1,20 @@
+import Kernel
 import Node
 import Primitives
 import Telemetry
 
 /// The start, crash, pause and resumption of processes.
 extension Simulation {
-  @usableFromInline mutating func start(_ index: Int) {
+  @inlinable
+  mutating func start(_ index: Int) {
     guard processes[index].state == .down, !processes[index].isKeptDown else { return }
+    let recovered = beginIncarnation(of: index)
+    step(.started(recovered), index, nil, mark: 1 | processes[index].restarts << 8)
+    finishStart(of: index)
+  }
+
+  /// Returns what the process finds on its disk.
+  @usableFromInline mutating func beginIncarnation(of index: Int) -> Recovered<P.Record> {
     setState(of: index, to: processes[index].service == nil ? .up : .slow)
     if processes[index].incarnation > 0 { processes[index].restarts += 1 }
     let recovered = processes[index].disk.recovered(restarts: processes[index].restarts)
@@ -14,7 +23,10 @@ extension Simulation {
       incidents.damageFound += 1
     }
     beginUse(of: index)
-    step(.started(recovered), index, nil, mark: 1 | processes[index].restarts << 8)
+    return recovered
+  }
+
+  @usableFromInline mutating func finishStart(of index: Int) {
     if case .think(_, let inFlight)? = plan.workload?.value.pacing, processes[index].incarnation > 0 {
       for _ in 0..<inFlight { scheduleTurn(of: index, after: .zero) }
     }
@@ -66,7 +78,8 @@ extension Simulation {
   }
 
   /// Gives an input to the current incarnation of a process at `time`.
-  @usableFromInline mutating func schedule(
+  @inlinable
+  mutating func schedule(
     _ input: Input<P>, for index: Int, _ context: TraceContext? = nil, at time: Instant
   ) {
     queue.push(.input(Int32(index), incarnation: processes[index].incarnation, input, context), at: time)

@@ -6,7 +6,10 @@ import Telemetry
 extension Simulation {
   private func history() -> [HistoryEvent] {
     guard let source = plan.workload?.value.source else { return [] }
-    return operations.history(endingAt: now) { source.request(number: $0, choices: requestChoices) }
+    // A closure that captured `self` would look up its generic type for each operation.
+    return operations.history(endingAt: now) { [requestChoices] in
+      source.request(number: $0, choices: requestChoices)
+    }
   }
 
   /// All results so far, for reports and files. The simulation does not change and can continue.

@@ -109,7 +109,7 @@ struct AdviceTests {
 
   @Test("A loop whose advisor does not answer does nothing, and asks again")
   func lostQuestion() {
-    var stage = ill { $0.arrangement = .central }
+    var stage = ill { $0.arrangement = .hierarchy }
     stage.hasAdvisor = false
     stage.run(for: s(20))
     #expect(stage.actions.isEmpty && handOvers(stage) == [.unanswered])

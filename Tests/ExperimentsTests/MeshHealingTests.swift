@@ -1,7 +1,10 @@
+import ControlLoop
 import Experiments
 import MeshProgram
+import Primitives
 import Scenarios
 import Testing
+import World
 
 @Suite("Healing in whole meshes")
 struct MeshHealingTests {
@@ -46,8 +49,25 @@ struct MeshHealingTests {
     let value = try run(
       Shelf.read(
         "mesh/heal-what-if.yaml", ("cluster.mesh.suspicion", "100"),
+        ("cluster.mesh.healing.arrangement", "hierarchy"),
         ("faults", "[{at: 14s, pause: n1}, {at: 15s, load: {nodes: n4, cpu: 97%, of: host}}]")))
     #expect(value(.remedies) >= 1)
+  }
+
+  @Test(
+    "The arrangement decides which node diagnoses a fault of n7, and each of them heals it",
+    arguments: [("node", "n7"), ("hierarchy", "n7"), ("region", "n5"), ("central", "n3")])
+  func arrangements(arrangement: String, host: String) throws {
+    // n1 is the first member of the council, and is down.
+    let scenario = try Shelf.read(
+      "mesh/heal-central.yaml", ("cluster.mesh.healing.arrangement", arrangement),
+      ("cluster.mesh.healing.region_size", "4"),
+      ("faults", "[{at: 1s, crash: n1}, {at: 30s, load: {nodes: n7, cpu: 97%}}]"))
+    var simulation = try #require(scenario.cluster.mesh).simulation(of: scenario, seed: 1)
+    _ = simulation.run(until: .zero + .seconds(80))
+    let events = simulation.checker.healingEvents
+    #expect(events.filter { $0.kind == .diagnosed(.runaway, NodeID(6)) }.map(\.host.name) == [host])
+    #expect(events.contains { $0.kind == .closed(.recovered, NodeID(6)) })
   }
 
   @Test("A mesh that is large enough for prefetching serves requests while a node crashes")

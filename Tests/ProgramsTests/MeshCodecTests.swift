@@ -22,12 +22,27 @@ struct MeshCodecTests {
     question.situation[.memory] = 900_000
     let answers: [Advice] = [.act(.scaleUp), .escalate, .wait(.seconds(1)), .pause(.seconds(1), nodes: 3)]
     let accusation = Membership.Update(NodeID(3), .suspect, incarnation: 2).accused(by: NodeID(0))
-    return answers.map { .advice(.answer($0, incident: Incident.ID(4), question: 2)) } + [
-      .advice(.question(question)), .dependency(.call(1)), .dependency(.result(1)),
+    return answers.map { .loop(.answer($0, incident: Incident.ID(4), question: 2)) } + [
+      .loop(.question(question)), .dependency(.call(1)), .dependency(.result(1)),
       .dependency(.failed(RequestID(1))),
       .membership(
         Membership.Message(.ping, sequence: 7, initiator: NodeID(1), target: NodeID(2), updates: [accusation])),
     ]
+  }()
+
+  static let supervision: [MeshPacket.Content] = {
+    var action = Directive.Action(Ticket(3), attempt: 2, .reroute, NodeID(4), against: .linkLoss)
+    var (status, directive) = (NodeStatus(), Directive(interval: .seconds(3)))
+    (directive.stamp, directive.incarnation, directive.actions) = (.init(incarnation: 1, number: 2), 5, [action])
+    action.outcome = .refused
+    (status.stamp, status.applied, status.actions) = (.init(incarnation: 5, number: 6), directive.stamp, [action])
+    status.samples = [.init(Series(.cpu, NodeID(1)), 900_000)]
+    (status.forgotten, status.failing) = ([Series(.service, NodeID(1))], [Series(.liveness, NodeID(7))])
+    status.context = LoopContext(isDecider: true, outOfService: [NodeID(7)])
+    (status.context.possible, status.situation, status.restarts) = (
+      RemedySet(.clearCache), Situation(), [.seconds(9)]
+    )
+    return [.loop(.status(NodeStatus())), .loop(.status(status)), .loop(.directive(directive))]
   }()
 
   static let contents: [MeshPacket.Content] =
@@ -43,7 +58,7 @@ struct MeshCodecTests {
       .answer(RequestID(5)), .refusal(RequestID(.max)),
     ]
     + CodecTests.raft.map { .council($0) } + [.call(isAnswer: false), .call(isAnswer: true)]
-    + further + Registry.Standing.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
+    + further + supervision + Registry.Standing.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
 
   static let messages: [MeshMessage] =
     [

@@ -7,12 +7,18 @@ import Telemetry
 /// its lessons, and the actions in progress.
 package struct Healing: Sendable {
   let settings: HealingSettings
+  /// Unused if the node has an agent.
   package internal(set) var loop: StandardLoop
+  /// Both are nil unless the arrangement has supervisors. Each node has a supervisor then, which is idle until it is sent a status.
+  var agent: Boxed<LoopAgent>?
+  var supervisor: Boxed<Supervisor>?
+  /// When the supervisor's timer fires; nil if it is not set.
+  var supervisorDue: Instant?
   /// nil if this node is no member of the council. Out of line, because it is large and few nodes are.
   package internal(set) var council: Boxed<Council>?
   package internal(set) var learning: Learning
-  /// What the loop reported in the current step, for observers.
-  package internal(set) var reports: [Report] = []
+  /// What was reported in the current step, and of which node's loop; for observers.
+  package private(set) var reports: [(report: Report, node: NodeID)] = []
   /// Decisions of the council that actions wait for.
   var wanted: ContiguousArray<Wanted> = []
   /// How often this node has asked for a decision.
@@ -88,6 +94,10 @@ package struct Healing: Sendable {
   /// - Parameter respite: how long it waits.
   func decides(at now: Instant, respite: Nanoseconds) -> Bool { leadsSince.map { now - $0 >= respite } ?? false }
 
+  // Outside of this type, an optional chain through `council` copies the whole value.
+  var isInCouncil: Bool { council != nil }
+  var councilOwesActions: Bool { council?.value.owesActions ?? false }
+
   mutating func noteLeadership(at now: Instant) {
     let leads = council?.value.decides ?? false
     if leads != (leadsSince != nil) { leadsSince = leads ? now : nil }
@@ -95,13 +105,62 @@ package struct Healing: Sendable {
 
   // MARK: The loop and its orders
 
-  mutating func start(at now: Instant) { loop.start(at: now, &orders) }
+  mutating func start(incarnation: UInt32, at now: Instant) {
+    learning = Learning(id: loop.id, incarnation: incarnation)
+    guard settings.loop.arrangement.hasSupervisors else { return loop.start(at: now, &orders) }
+    agent = Boxed(LoopAgent(incarnation: incarnation, settings.loop))
+    supervisor = Boxed(Supervisor(incarnation: incarnation, settings: settings.sharedLoop))
+  }
 
-  mutating func turn(at now: Instant, _ context: LoopContext) { loop.cycle(at: now, context, &orders) }
+  /// The time until the next cycle.
+  var interval: Nanoseconds { agent?.value.interval ?? loop.interval }
+
+  /// The node's latest measurements.
+  var monitor: Monitor { agent?.value.monitor ?? loop.monitor }
+
+  /// The open incidents that this node handles.
+  var incidents: [Incident] { supervisor?.value.incidents ?? loop.incidents }
+
+  /// The loop for a node that is named in `reports`.
+  func loop(of node: NodeID) -> StandardLoop { supervisor?.value.loop(of: node) ?? loop }
+
+  func isInForce(_ remedy: Remedy) -> Bool {
+    agent?.value.isInForce(remedy) ?? loop.incidents.contains { $0.inForce.contains(remedy) }
+  }
+
+  func cause(of ticket: Ticket) -> Cause? {
+    agent?.value.actions.first { $0.ticket == ticket }?.cause ?? loop.cause(of: ticket)
+  }
+
+  mutating func observe(_ sample: Sample) {
+    if agent == nil { loop.observe(sample) } else { agent!.value.observe(sample) }
+  }
+
+  mutating func forget(_ series: Series) {
+    if agent == nil { loop.forget(series) } else { agent!.value.forget(series) }
+  }
+
+  mutating func rememberRestart(at moment: Instant) {
+    if agent == nil { loop.remember(.restart, at: moment) } else { agent!.value.rememberRestart(at: moment) }
+  }
+
+  mutating func turn(at now: Instant, _ context: LoopContext) {
+    if agent == nil { loop.cycle(at: now, context, &orders) } else { agent!.value.update(context) }
+  }
+
+  mutating func receive(_ directive: Directive, from source: NodeID) {
+    agent?.value.receive(directive, from: source, &orders)
+  }
+
+  mutating func note(_ report: Report, of node: NodeID, at wall: Instant) {
+    reports.append((report, node))
+    learning.learn(report, at: wall)
+  }
 
   mutating func wake(at now: Instant, _ context: LoopContext) { loop.wake(at: now, context, &orders) }
 
   mutating func complete(_ ticket: Ticket, _ attempt: Int, _ outcome: ActionOutcome, at now: Instant) {
+    guard agent == nil else { return agent!.value.completed(ticket, attempt: attempt, outcome) }
     loop.completed(ticket, attempt: attempt, outcome, at: now, &orders)
   }
 
@@ -131,10 +190,10 @@ package struct Healing: Sendable {
 
   var details: [(name: StaticText, value: Detail)] {
     [
-      ("mode", "\(loop.mode)"),
+      ("mode", agent == nil ? "\(loop.mode)" : .word("supervised")),
       (
         "incidents",
-        .text(loop.incidents.map { "\($0.cause.summary) of \($0.subject.name)" }.joined(separator: ", "))
+        .text(incidents.map { "\($0.cause.summary) of \($0.subject.name)" }.joined(separator: ", "))
       ),
       (
         "council",

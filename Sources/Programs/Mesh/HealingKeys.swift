@@ -79,7 +79,7 @@ extension HealingSettings {
       Key("simulation_time", \.loop.simulationTime, time, "How long `what_if` takes to simulate one remedy.")
       Key(
         "arrangement", \.loop.arrangement, .word,
-        "Where remedies are chosen: `node`, `region`, `hierarchy` or `central`."
+        "Where the control loops run: `node`, `region`, `hierarchy` or `central`."
       )
       .page("healing.md#arrangements")
       Key(

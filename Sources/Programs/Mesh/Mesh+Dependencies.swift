@@ -33,7 +33,7 @@ extension Mesh {
   mutating func observeDependencies(at now: Instant, _ effects: inout Effects<Mesh>) {
     for health in dependencies?.value.health ?? [] {
       if health.ended > 0 {
-        healing.loop.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
+        healing.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
       }
       dependencies!.value.change(health.target) { ($0.ended, $0.failed) = (0, 0) }
       call(health.target, for: nil, at: now, &effects)

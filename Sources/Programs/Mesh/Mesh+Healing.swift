@@ -22,7 +22,7 @@ extension Mesh {
     _ recovered: Recovered<MeshRecord>, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     let now = context.monotonic
-    healing.learning = Learning(id: id, incarnation: UInt32(truncatingIfNeeded: recovered.restarts))
+    healing.start(incarnation: UInt32(truncatingIfNeeded: recovered.restarts), at: now)
     let file = recovered[MeshRecord.restartFile]
     (healing.measuredAt, healing.neededAt) = (now, now)
     healing.situation[.restartTime] = Self.usualRestart.count / 1_000
@@ -32,10 +32,9 @@ extension Mesh {
       serving.throttle()
       healing.easesInUntil = now + healing.settings.loop.remedyTimeout
     }
-    healing.start(at: now)
     // The first cycle starts at a random time, so that the loops of different nodes do not run at the same time.
     let phase = context.choose(
-      .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing.loop.interval + Nanoseconds(1)))
+      .meshPhase, slot: 1, from: .uniform(Nanoseconds(1), healing.interval + Nanoseconds(1)))
     scheduleCycle(after: phase, from: now, &effects)
   }
 
@@ -43,7 +42,7 @@ extension Mesh {
     healing.lastRestart = restart
     guard healing.settings.loop.limit != nil else { return }
     for moment in restart.earlier + [restart.at] {
-      healing.loop.remember(.restart, at: context.monotonic - max(context.wall - moment, .zero))
+      healing.rememberRestart(at: context.monotonic - max(context.wall - moment, .zero))
     }
   }
 
@@ -64,6 +63,7 @@ extension Mesh {
       effects.append(.readResources)
     case Self.loopTimer: healing.wake(at: now, loopContext(at: now))
     case Self.advisorTimer: answerQuestions(&context, &effects)
+    case Self.supervisorTimer: wakeSupervisor(&context, &effects)
     case Self.proposalTimer: pursue(at: now, &effects)
     default: healing.council?.value.timerFired(timer, at: now, &effects)
     }
@@ -95,12 +95,16 @@ extension Mesh {
       settleWanted(at: now)
       turn(at: now)
     }
-    while let order = healing.orders.popFirst() { carryOut(order, &context, &effects) }
-    if healing.council?.value.owesActions == true { carryOutCouncil(&context, &effects) }
+    // A node that is its own supervisor gets new orders in answer to its status.
+    repeat {
+      while let order = healing.orders.popFirst() { carryOut(order, &context, &effects) }
+    } while sendStatus(&context, &effects)
+    if healing.councilOwesActions { carryOutCouncil(&context, &effects) }
     prepareRestart(&context, &effects)
   }
 
   private mutating func carryOutCouncil(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
+    guard healing.isInCouncil else { return }
     var count = writes
     guard let letters = healing.council?.value.carryOut(writes: &count, &context, &effects) else { return }
     writes = count
@@ -112,7 +116,7 @@ extension Mesh {
 
   // MARK: Cycles
 
-  private mutating func scheduleCycle(after time: Nanoseconds, from now: Instant, _ effects: inout Effects<Mesh>) {
+  mutating func scheduleCycle(after time: Nanoseconds, from now: Instant, _ effects: inout Effects<Mesh>) {
     effects.append(.setTimer(Self.cycleTimer, after: time))
     trace.cycleDue = now + time
   }
@@ -139,9 +143,7 @@ extension Mesh {
   }
 
   private mutating func turn(at now: Instant) {
-    if let end = healing.easesInUntil, now >= end,
-      !healing.loop.incidents.contains(where: { $0.inForce.contains(.throttle) })
-    {
+    if let end = healing.easesInUntil, now >= end, !healing.isInForce(.throttle) {
       healing.easesInUntil = nil
       serving.release()
     }
@@ -174,7 +176,7 @@ extension Mesh {
 
   private mutating func observe(_ reading: ResourceReading, at now: Instant) {
     func observe(_ metric: Metric, _ value: UInt64) {
-      healing.loop.observe(Sample(Series(metric, id), Int64(clamping: value), at: now))
+      healing.observe(Sample(Series(metric, id), Int64(clamping: value), at: now))
     }
     observe(.cpu, reading.busy)
     observe(.ownCPU, reading.own)
@@ -192,8 +194,8 @@ extension Mesh {
     if let service = figures.service { observe(.service, service) }
     if figures.service == nil, serving.jobs.isEmpty, registry[id] != .serving {
       // A node that is idle and out of service produces no new values. The old ones would make it look slow forever.
-      healing.loop.forget(Series(.latency, id))
-      healing.loop.forget(Series(.service, id))
+      healing.forget(Series(.latency, id))
+      healing.forget(Series(.service, id))
     }
   }
 
@@ -203,9 +205,9 @@ extension Mesh {
       let latency = watch.takeLatency(over: link)
       // Links that are down are handled by routing.
       guard watch.isUp(link) else { continue }
-      healing.loop.observe(Sample(Series(.loss, neighbour), Int64(watch.loss(over: link)), at: now))
+      healing.observe(Sample(Series(.loss, neighbour), Int64(watch.loss(over: link)), at: now))
       guard let latency else { continue }
-      healing.loop.observe(Sample(Series(.latency, neighbour), latency.count, at: now))
+      healing.observe(Sample(Series(.latency, neighbour), latency.count, at: now))
     }
   }
 
@@ -221,12 +223,12 @@ extension Mesh {
       var death = before.first { $0.node == node } ?? Healing.Death(node: node, since: now)
       if !death.isReported, now - death.since >= refutation {
         death.isReported = true
-        healing.loop.observe(Sample(Series(.liveness, node), 0, at: now))
+        healing.observe(Sample(Series(.liveness, node), 0, at: now))
       }
       dead.append(death)
     }
     for death in before where death.isReported && !dead.contains(where: { $0.node == death.node }) {
-      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
+      healing.observe(Sample(Series(.liveness, death.node), 1, at: now))
     }
     healing.dead = dead
   }
@@ -235,7 +237,7 @@ extension Mesh {
   private mutating func forgetMembers(at now: Instant) {
     guard !healing.dead.isEmpty else { return }
     for death in healing.dead where death.isReported {
-      healing.loop.observe(Sample(Series(.liveness, death.node), 1, at: now))
+      healing.observe(Sample(Series(.liveness, death.node), 1, at: now))
     }
     healing.dead.removeAll()
   }
@@ -244,8 +246,8 @@ extension Mesh {
 
   /// The time until the next cycle. While this node calls members that are considered dead, it is at most one protocol
   /// period.
-  private var cycleInterval: Nanoseconds {
-    let interval = healing.loop.interval
+  var cycleInterval: Nanoseconds {
+    let interval = healing.interval
     return healing.calls ? min(interval, settings.value.membership.period) : interval
   }
 

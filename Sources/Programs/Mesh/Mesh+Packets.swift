@@ -66,7 +66,7 @@ extension Mesh {
       case .send(let message, let peer): send(.membership(message), to: peer, &effects)
       case .setTimer(let timer, let length): effects.append(.setTimer(Self.timer(timer), after: length))
       case .cancelTimer(let timer): effects.append(.cancelTimer(Self.timer(timer)))
-      case .confirmed, .alive: if heals { healing.membersHaveChanged = true }
+      case .confirmed, .alive: noteMembersChanged()
       case .suspected, .refuted: break
       }
     }

@@ -28,9 +28,7 @@ extension Mesh {
       // The restart can no longer be canceled once its record is being written.
       if let restart = healing.restart, restart.ticket == ticket, restart.write == nil { healing.restart = nil }
     case .setTimer(let length): effects.append(.setTimer(Self.loopTimer, after: length))
-    case .report(let report):
-      healing.reports.append(report)
-      healing.learning.learn(report, at: context.wall)
+    case .report(let report): healing.note(report, of: id, at: context.wall)
     }
   }
 
@@ -79,8 +77,7 @@ extension Mesh {
       effects.append(.restart(Endpoint(subject)))
       isDone(&self)
     case .restart:
-      let cause = healing.loop.incidents.first { $0.state == .acting(ticket) }?.cause
-      guard let cause, !hasJustRestarted(for: cause, context.wall) else {
+      guard let cause = healing.cause(of: ticket), !hasJustRestarted(for: cause, context.wall) else {
         return healing.complete(ticket, attempt, .refused, at: now)
       }
       healing.restart = Healing.Restart(

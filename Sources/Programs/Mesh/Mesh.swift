@@ -30,6 +30,7 @@ public struct Mesh: Program {
   static let proposalTimer = TimerID(11)
   static let advisorTimer = TimerID(12)
   static let dependencyTimer = TimerID(13)
+  static let supervisorTimer = TimerID(14)
 
   public let id: NodeID
   package let settings: Boxed<MeshSettings>
@@ -165,13 +166,27 @@ public struct Mesh: Program {
     }
   }
 
-  /// Whether the input is a hello or a packet to forward. They are nearly all inputs of a large mesh, and do not concern healing.
+  /// Whether the input belongs to links, routes, probes or requests. These are nearly all inputs of a large mesh, and concern healing
+  /// only if they change the members.
   private func isRoutine(_ input: borrowing Input<Mesh>) -> Bool {
     switch input {
-    case .message(.hello, _): true
-    case .message(.packet(let packet), _): packet.destination != id
+    case .message(.hello, _), .message(.routing, _): true
+    case .message(.packet(let packet), _): packet.destination != id || !packet.isOfHealing
+    case .timerFired(let timer): timer.rawValue < Self.cycleTimer.rawValue
+    case .request, .workDone: true
     default: false
     }
+  }
+
+  /// Makes healing part of this step, even if its input is routine.
+  mutating func noteMembersChanged() {
+    if heals { (healing.membersHaveChanged, hasHealed) = (true, true) }
+  }
+
+  /// Whether these are the members that deviate from their initial state. A checker that read them itself would copy `members`.
+  @inline(never)
+  package func hasDeviations(_ deviations: ContiguousArray<Membership.Update>) -> Bool {
+    members.deviations == deviations
   }
 
   // MARK: Start
@@ -266,7 +281,7 @@ public struct Mesh: Program {
     case .call(isAnswer: false): send(.call(isAnswer: true), to: packet.source, &effects)
     case .call(isAnswer: true): if heals { healing.hear(from: packet.source, at: context.monotonic) }
     case .proposal(let decision): propose(decision, from: packet.source, &effects)
-    case .advice(let message): receive(message, from: packet.source, &context, &effects)
+    case .loop(let message): receive(message, from: packet.source, &context, &effects)
     case .dependency(let message): receive(message, from: packet.source, at: context.monotonic, &effects)
     }
   }

@@ -36,7 +36,7 @@ public enum MeshMessage: WireMessage, Hashable {
       case .refusal: 8
       case .council: 9
       case .proposal: 10
-      case .call, .advice: 11
+      case .call, .loop: 11
       case .dependency: 15
       }
     case .registry: 12

@@ -20,7 +20,7 @@ public struct MeshPacket: Hashable, Sendable {
     /// Asks a node that is considered dead whether it is alive, or answers this question.
     case call(isAnswer: Bool)
     /// It has the same kind as `call`, because a program has at most 16.
-    indirect case advice(AdviceMessage)
+    indirect case loop(LoopMessage)
     case dependency(DependencyMessage)
   }
 
@@ -37,6 +37,13 @@ public struct MeshPacket: Hashable, Sendable {
     self.content = content
   }
 
+  var isOfHealing: Bool {
+    switch content {
+    case .council, .proposal, .call, .loop: true
+    case .membership, .ask, .answer, .refusal, .dependency: false
+    }
+  }
+
   var wireSize: Int {
     switch content {
     case .membership(let message): 12 + message.wireSize
@@ -45,7 +52,7 @@ public struct MeshPacket: Hashable, Sendable {
     case .council(let message): 13 + message.wireSize()
     case .proposal: 12 + Registry.Decision.wireSize
     case .call: 13
-    case .advice(let message): 13 + message.bytes.count
+    case .loop(let message): 13 + message.bytes.count
     case .dependency: 21
     }
   }
@@ -66,7 +73,7 @@ public struct MeshPacket: Hashable, Sendable {
       message.encode(into: &writer)
     case .proposal(let decision): decision.encode(into: &writer)
     case .call(let isAnswer): writer.write(UInt8(isAnswer ? 1 : 0))
-    case .advice(let message): for byte in [2] + message.bytes { writer.write(byte) }
+    case .loop(let message): for byte in [2] + message.bytes { writer.write(byte) }
     case .dependency(let message):
       writer.write(message.words.kind)
       writer.write(message.words.number)
@@ -90,7 +97,7 @@ public struct MeshPacket: Hashable, Sendable {
     case 11:
       let form = try reader.byte()
       guard form <= 2 else { throw WireError(position: reader.position - 1, expected: "0, 1 or 2") }
-      content = form == 2 ? .advice(try .decode(of: source, from: &reader)) : .call(isAnswer: form == 1)
+      content = form == 2 ? .loop(try .decode(of: source, from: &reader)) : .call(isAnswer: form == 1)
     case 15:
       let (form, number) = (try reader.byte(), try reader.word64())
       guard form <= 2 else { throw WireError(position: reader.position - 9, expected: "0, 1 or 2") }
@@ -122,7 +129,7 @@ public struct MeshPacket: Hashable, Sendable {
     case .council(let message): message.fold(into: &digest)
     case .proposal(let decision): digest.fold(UInt64(decision.node.rawValue), UInt64(decision.standing.rawValue))
     case .call(let isAnswer): digest.fold(isAnswer ? 1 : 0)
-    case .advice(let message): digest.fold(bytes: message.bytes)
+    case .loop(let message): digest.fold(bytes: message.bytes)
     case .dependency(let message): digest.fold(UInt64(message.words.kind), message.words.number)
     }
   }
@@ -136,7 +143,7 @@ public struct MeshPacket: Hashable, Sendable {
     case .council(let message): return "\(way), \(message.summary)"
     case .proposal(let decision): return "\(way), \(decision.node.name) \(decision.standing)"
     case .call(let isAnswer): return "\(way), \(isAnswer ? "here" : "are you there")"
-    case .advice(let message): return "\(way), \(message.summary)"
+    case .loop(let message): return "\(way), \(message.summary)"
     case .dependency(let message):
       return
         "\(way), \(["call", "result of call", "failure of request"][Int(message.words.kind)]) \(message.words.number)"

@@ -12,8 +12,8 @@ struct MeshTrace: Sendable {
   fileprivate var cycles: UInt64 = 0
   fileprivate var isInCycle = false
   /// When the actions in progress began.
-  fileprivate var actions: [Ticket: Instant] = [:]
-  fileprivate var recovered: Set<Incident.ID> = []
+  fileprivate var actions: [SpanKey: Instant] = [:]
+  fileprivate var recovered: Set<SpanKey> = []
 }
 
 /// A node's spans and metrics; `SpanType` and `Metric` describe them.
@@ -24,13 +24,14 @@ extension Mesh {
       .meshConnectivity, to: (nodes - members.deviations.count { $0.status == .dead }) * 1_000_000_000 / nodes)
     gauges.set(.meshSuspects, to: members.deviations.count { $0.status == .suspect })
     guard heals else { return }
-    let loop = healing.loop
-    gauges.set(.mapekIncidentsOpen, to: loop.incidents.count)
+    gauges.set(.mapekIncidentsOpen, to: healing.incidents.count)
     let resources: KeyValuePairs<StaticText, Series> = [
       "cpu": Series(.cpu, id), "memory": Series(.memory, id), "queue": Series(.queue, id),
     ]
     for (name, series) in resources {
-      if let reading = loop.monitor.reading(of: series) { gauges.set(.mapekUsage, name, to: reading.value * 1_000) }
+      if let reading = healing.monitor.reading(of: series) {
+        gauges.set(.mapekUsage, name, to: reading.value * 1_000)
+      }
     }
   }
 
@@ -72,18 +73,20 @@ extension Mesh {
       effects.report(.annotate(span(phase), "mape_k.phase", .text(name)))
     }
     var (anomalies, strategies, hasLearned) = (0, 0, false)
-    for report in healing.reports {
-      traceIncident(report, at: now, &effects)
+    for (report, node) in healing.reports {
+      traceIncident(report, of: node, at: now, &effects)
       switch report {
       case .diagnosed: anomalies += 1
       case .began(_, _, _, let incident):
         strategies +=
-          healing.loop.incidents.first { $0.id == incident }.map { RulePlanner.remedies(for: $0.cause).count } ?? 1
+          healing.loop(of: node).incidents.first { $0.id == incident }.map {
+            RulePlanner.remedies(for: $0.cause).count
+          } ?? 1
       case .checked, .threshold: hasLearned = true
       default: break
       }
     }
-    let readings = healing.loop.monitor.readings
+    let readings = healing.monitor.readings
     for reading in readings where reading.series.subject == id {
       effects.report(.annotate(span(.monitor), reading.series.attribute, .integer(reading.value)))
     }
@@ -97,54 +100,57 @@ extension Mesh {
     (trace.cycles, trace.isInCycle) = (trace.cycles + 1, false)
   }
 
-  private mutating func traceIncident(_ report: Report, at now: Instant, _ effects: inout Effects<Mesh>) {
+  private mutating func traceIncident(
+    _ report: Report, of node: NodeID, at now: Instant, _ effects: inout Effects<Mesh>
+  ) {
+    // Each loop counts its own incidents and tickets, and a supervisor has many loops.
+    let loop = node == id ? 0 : UInt64(node.rawValue + 1) << 32
+    func key(_ id: Incident.ID) -> SpanKey { SpanKey(.incident, loop | UInt64(id.rawValue)) }
     switch report {
     case .diagnosed(let id, let cause, let subject):
-      effects.report(.start(id.span))
-      effects.report(.annotate(id.span, "mape_k.cause", .text(cause.label)))
-      effects.report(.annotate(id.span, "mape_k.subject", .host(subject)))
-      effects.report(.link(id.span, to: .key(span(.analyze))))
+      effects.report(.start(key(id)))
+      effects.report(.annotate(key(id), "mape_k.cause", .text(cause.label)))
+      effects.report(.annotate(key(id), "mape_k.subject", .host(subject)))
+      effects.report(.link(key(id), to: .key(span(.analyze))))
       guard cause.isFault else { return }
       effects.report(
-        .add(SeriesKey(.mapekAnomalies, cause.label, healing.loop.mode == .critical ? "critical" : "warning")))
+        .add(
+          SeriesKey(.mapekAnomalies, cause.label, healing.loop(of: node).mode == .critical ? "critical" : "warning")
+        ))
     case .began(let ticket, let remedy, let subject, let id):
-      let action = SpanKey(remedy.traced.span, UInt64(ticket.rawValue), subject.rawValue)
-      trace.actions[ticket] = now
-      effects.report(.start(action, parent: .key(id.span)))
+      let action = SpanKey(remedy.traced.span, loop | UInt64(ticket.rawValue), subject.rawValue)
+      trace.actions[action] = now
+      effects.report(.start(action, parent: .key(key(id))))
       effects.report(.link(span(.execute), to: .key(action)))
       for span in [action, span(.execute)] {
         effects.report(.annotate(span, "mape_k.action_type", .text(remedy.traced.label)))
       }
     case .ended(let ticket, let remedy, let subject, let outcome, _):
-      guard let since = trace.actions.removeValue(forKey: ticket) else { return }
-      let action = SpanKey(remedy.traced.span, UInt64(ticket.rawValue), subject.rawValue)
+      let action = SpanKey(remedy.traced.span, loop | UInt64(ticket.rawValue), subject.rawValue)
+      guard let since = trace.actions.removeValue(forKey: action) else { return }
       let status: StaticText = outcome == .done ? "done" : outcome == .failed ? "failed" : "refused"
       effects.report(.end(action, outcome == .done ? .ok : .error(status)))
       effects.report(.add(SeriesKey(.mapekActions, remedy.traced.label, status)))
       effects.report(.observe(SeriesKey(.mapekCycleDuration, "execute"), now - since, exemplar: action))
     case .contained(let id, let cause, _, let time):
-      effects.report(.annotate(id.span, "mape_k.contained", .flag(true)))
-      traceRecovery(from: id, cause, after: time, &effects)
+      effects.report(.annotate(key(id), "mape_k.contained", .flag(true)))
+      traceRecovery(from: key(id), cause, after: time, &effects)
     case .closed(let id, let cause, _, let time):
-      effects.report(.end(id.span, .ok))
-      traceRecovery(from: id, cause, after: time, &effects)
-    case .withdrawn(let id, _, _): effects.report(.end(id.span, .unset))
-    case .handedOver(let id, _): effects.report(.annotate(id.span, "mape_k.handed_over", .flag(true)))
+      effects.report(.end(key(id), .ok))
+      traceRecovery(from: key(id), cause, after: time, &effects)
+    case .withdrawn(let id, _, _): effects.report(.end(key(id), .unset))
+    case .handedOver(let id, _): effects.report(.annotate(key(id), "mape_k.handed_over", .flag(true)))
     case .observed, .checked, .escalated, .changedMode, .threshold: break
     }
   }
 
   /// An incident that is first contained and later closed counts once.
   private mutating func traceRecovery(
-    from id: Incident.ID, _ cause: Cause, after time: Nanoseconds, _ effects: inout Effects<Mesh>
+    from incident: SpanKey, _ cause: Cause, after time: Nanoseconds, _ effects: inout Effects<Mesh>
   ) {
-    guard cause.isFault, trace.recovered.insert(id).inserted else { return }
-    effects.report(.observe(SeriesKey(.timeToRecover, cause.label), time, exemplar: id.span))
+    guard cause.isFault, trace.recovered.insert(incident).inserted else { return }
+    effects.report(.observe(SeriesKey(.timeToRecover, cause.label), time, exemplar: incident))
   }
-}
-
-extension Incident.ID {
-  fileprivate var span: SpanKey { SpanKey(.incident, UInt64(rawValue)) }
 }
 
 extension Cause {

@@ -121,7 +121,7 @@ package struct HealingStudy {
         let isTrue = isExplained(cause, subject, by: event.node, at: event.at)
         if !isTrue { falseAlarms += 1 }
         incidents.append(IncidentRecord(event, cause, subject, names, isTrue: isTrue))
-      } else if let place = incidents.lastIndex(where: { $0.node == event.node && $0.id == event.incident }) {
+      } else if let place = incidents.lastIndex(where: { $0.has(event) }) {
         incidents[place].take(event)
       }
       switch event.kind {
@@ -134,8 +134,8 @@ package struct HealingStudy {
         if let last, event.at - last.at <= Self.minute { thrash += 1 }
         if last != nil, cause.isFault { repeatedRemedies += 1 }
       // A node's own restart ends the process, and with it the incident, before the action can be reported as done.
-      case .lost:
-        let last = incidents.last { $0.node == event.node && $0.id == event.incident }?.told.actions.last
+      case .lost where event.host == event.node:
+        let last = incidents.last { $0.has(event) }?.told.actions.last
         if last?.isOpen == true, last?.remedy == Remedy.restart.word {
           done.append((.restart, event.node, event.node, event.at))
         }

@@ -15,8 +15,9 @@ extension Cause {
 
 /// An incident that a node's control loop has reported. Later events of the loop complete it.
 struct IncidentRecord {
-  let id: Incident.ID
+  private let id: Incident.ID
   let node: NodeID
+  private let host: NodeID
   let at: Instant
   let cause: Cause
   let subject: NodeID
@@ -29,7 +30,7 @@ struct IncidentRecord {
   var isOpen: Bool { told.isOpen || told.end == "contained" }
 
   init(_ event: HealingEvent, _ cause: Cause, _ subject: NodeID, _ names: [String], isTrue: Bool) {
-    (node, at, id) = (event.node, event.at, event.incident)
+    (node, host, at, id) = (event.node, event.host, event.at, event.incident)
     self.cause = cause
     self.subject = subject
     self.names = names
@@ -37,6 +38,8 @@ struct IncidentRecord {
       node: names[node.index], atNS: at.nanoseconds, cause: cause.word, subject: names[subject.index],
       isTrue: isTrue)
   }
+
+  func has(_ event: HealingEvent) -> Bool { node == event.node && host == event.host && id == event.incident }
 
   /// Applies an event that was reported after the diagnosis.
   mutating func take(_ event: HealingEvent) {
@@ -60,7 +63,7 @@ struct IncidentRecord {
     case .closed: end("closed", event.at)
     case .contained: end("contained", event.at)
     case .withdrawn: end("withdrawn", event.at)
-    // The node ended while the incident was open.
+    // The host ended while the incident was open.
     case .lost: end("lost", event.at)
     case .began(let remedy, let subject, _, _):
       told.actions.append(

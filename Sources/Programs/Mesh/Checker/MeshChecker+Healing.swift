@@ -19,19 +19,22 @@ package struct HealingEvent: Hashable, Sendable {
     case handedOver(HandOver)
     /// A remedy was not sufficient, or a contained incident does harm again.
     case escalated
-    /// The node stopped while the incident was open.
+    /// The host stopped while the incident was open.
     case lost(Cause, NodeID)
   }
 
   package let at: Instant
+  /// The node for which the loop runs, and the node on which it runs. They differ if that is a supervisor.
   package let node: NodeID
-  /// The incident's number on this node, which is unique until the node restarts.
+  package let host: NodeID
+  /// The incident's number in this loop, which is unique until the host restarts.
   package let incident: Incident.ID
   package let kind: Kind
 
-  package init(at: Instant, node: NodeID, incident: Incident.ID, kind: Kind) {
+  package init(at: Instant, node: NodeID, host: NodeID? = nil, incident: Incident.ID, kind: Kind) {
     self.at = at
     self.node = node
+    self.host = host ?? node
     self.incident = incident
     self.kind = kind
   }
@@ -45,7 +48,7 @@ struct HealingView: Sendable {
     var known = VersionVector()
     var degraded: UInt64 = 0
     /// Incidents that are not closed yet.
-    var open: [(id: Incident.ID, cause: Cause, subject: NodeID)] = []
+    var open: [(node: NodeID, id: Incident.ID, cause: Cause, subject: NodeID)] = []
   }
 
   var isOn = false
@@ -66,12 +69,17 @@ struct HealingView: Sendable {
     bytes += UInt64(message.wireSize)
   }
 
+  /// - Parameter total: the degraded answers of the process's present incarnation.
+  mutating func count(degraded total: UInt64, of process: Int) {
+    degraded += total - exchange(&nodes[process].degraded, with: total)
+  }
+
   /// Reports all open incidents of a stopped process as lost, and resets its view.
   mutating func end(_ process: Int, at now: Instant) {
     for incident in nodes[process].open {
       events.append(
         HealingEvent(
-          at: now, node: NodeID(UInt32(process)), incident: incident.id,
+          at: now, node: incident.node, host: NodeID(UInt32(process)), incident: incident.id,
           kind: .lost(incident.cause, incident.subject)))
     }
     nodes[process] = NodeView()
@@ -80,7 +88,7 @@ struct HealingView: Sendable {
 
 // Optional chaining would copy the whole `Healing`.
 extension Mesh {
-  fileprivate var reports: [Report] { healing.reports }
+  fileprivate var reports: [(report: Report, node: NodeID)] { healing.reports }
   fileprivate var knownLessons: VersionVector { healing.learning.lessons.known }
 }
 
@@ -122,10 +130,7 @@ extension MeshChecker {
   /// Records what the node's control loop has reported in this step, and which lessons the node has learned.
   mutating func follow(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
     healing.isOn = true
-    for report in program.reports { note(report, process, now) }
-    if let degraded = program.dependencies?.value.degraded {
-      healing.degraded += degraded - exchange(&healing.nodes[process].degraded, with: degraded)
-    }
+    for (report, node) in program.reports { note(report, of: node, process, now) }
     if program.knownLessons != healing.nodes[process].known {
       healing.nodes[process].known = program.knownLessons
       compareLessons(program, process, now)
@@ -150,14 +155,15 @@ extension MeshChecker {
     }
   }
 
-  private mutating func note(_ report: Report, _ process: Int, _ now: Instant) {
+  private mutating func note(_ report: Report, of node: NodeID, _ process: Int, _ now: Instant) {
     func add(_ id: Incident.ID, _ kind: HealingEvent.Kind) {
-      healing.events.append(HealingEvent(at: now, node: NodeID(UInt32(process)), incident: id, kind: kind))
+      healing.events.append(
+        HealingEvent(at: now, node: node, host: NodeID(UInt32(process)), incident: id, kind: kind))
     }
-    func close(_ id: Incident.ID) { healing.nodes[process].open.removeAll { $0.id == id } }
+    func close(_ id: Incident.ID) { healing.nodes[process].open.removeAll { $0.node == node && $0.id == id } }
     switch report {
     case .diagnosed(let id, let cause, let subject):
-      healing.nodes[process].open.append((id, cause, subject))
+      healing.nodes[process].open.append((node, id, cause, subject))
       add(id, .diagnosed(cause, subject))
     case .closed(let id, let cause, let subject, _):
       close(id)
@@ -167,7 +173,9 @@ extension MeshChecker {
       add(id, .withdrawn(cause, subject))
     case .contained(let id, let cause, let subject, _): add(id, .contained(cause, subject))
     case .began(_, let remedy, let subject, let id):
-      guard let incident = healing.nodes[process].open.first(where: { $0.id == id }) else { return }
+      guard let incident = healing.nodes[process].open.first(where: { $0.node == node && $0.id == id }) else {
+        return
+      }
       add(id, .began(remedy, subject, against: incident.cause, of: incident.subject))
     case .ended(_, let remedy, let subject, let outcome, let id): add(id, .ended(remedy, subject, outcome))
     case .observed(let id, let observations): add(id, .observed(observations))

@@ -37,46 +37,43 @@ extension MeshChecker {
     _ effects: borrowing Effects<Mesh>, _ program: borrowing Mesh, _ process: Int, _ now: Instant
   ) {
     let me = NodeID(UInt32(process))
-    var strangers: [NodeID] = []
-    var usurped: [RequestID] = []
-    var answered: [(request: RequestID, owner: NodeID)] = []
     effects.items.lendEach { effect in
       switch effect {
       case .send(let message, let peer, _, _):
-        if !program.settings.value.topology.contains(link: me, peer.host) { strangers.append(peer.host) }
-        if message.isOfHealing { healing.count(message) }
-        guard case .packet(let packet) = message, case .answer(let request) = packet.content, packet.source == me,
-          // An answer with more hops is only forwarded here. It was recorded when it was first sent.
-          packet.hops == 0
-        else { return }
-        if requests.taken[request.rawValue]?.contains(me) == true {
-          RequestsView.add(me, to: &requests.served[request.rawValue, default: []])
-        } else {
-          usurped.append(request)
+        if !program.settings.value.topology.contains(link: me, peer.host) {
+          record(
+            MeshInvariant.linksAreKept, process, now,
+            "n\(process + 1) sent a message to \(peer.host.name), which is not its neighbour.")
         }
-      case .reply(let request, .served(let owner)): answered.append((request, owner))
+        if message.isOfHealing { healing.count(message) }
+        // An answer with more hops is only forwarded here. It was recorded when it was first sent.
+        if case .packet(let packet) = message, packet.hops == 0, packet.source == me,
+          case .answer(let request) = packet.content
+        {
+          checkAnswer(to: request, by: me, now)
+        }
+      case .reply(let request, .served(let owner)): checkReply(to: request, by: me, owner: owner, now)
       default: break
       }
     }
-    for stranger in strangers {
-      record(
-        MeshInvariant.linksAreKept, process, now,
-        "n\(process + 1) sent a message to \(stranger.name), which is not its neighbour.")
+  }
+
+  private mutating func checkAnswer(to request: RequestID, by node: NodeID, _ now: Instant) {
+    guard requests.taken[request.rawValue]?.contains(node) == true else {
+      return record(
+        MeshInvariant.ownerServes, node.index, now,
+        "\(node.name) answered request \(request.rawValue), although it did not own the key.")
     }
-    for request in usurped {
+    RequestsView.add(node, to: &requests.served[request.rawValue, default: []])
+  }
+
+  private mutating func checkReply(to request: RequestID, by node: NodeID, owner: NodeID, _ now: Instant) {
+    let answering = requests.served.removeValue(forKey: request.rawValue)
+    let served = owner == node ? requests.taken[request.rawValue] : answering
+    if served?.contains(owner) != true {
       record(
-        MeshInvariant.ownerServes, process, now,
-        "n\(process + 1) answered request \(request.rawValue), although it did not own the key.")
-    }
-    for (request, owner) in answered {
-      let served = owner == me ? requests.taken[request.rawValue] : requests.served[request.rawValue]
-      if served?.contains(owner) != true {
-        record(
-          MeshInvariant.ownerServes, process, now,
-          "n\(process + 1) reported request \(request.rawValue) as served by \(owner.name), which had not served it."
-        )
-      }
-      requests.served[request.rawValue] = nil
+        MeshInvariant.ownerServes, node.index, now,
+        "\(node.name) reported request \(request.rawValue) as served by \(owner.name), which had not served it.")
     }
   }
 }

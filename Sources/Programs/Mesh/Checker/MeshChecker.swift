@@ -70,11 +70,12 @@ public struct MeshChecker: Checker {
     truths[process].incarnation = max(truths[process].incarnation, program.members.incarnation)
     hear(input, process)
     if program.settings.value.phi != nil { noteHello(input, process, now) }
-    if program.members.deviations != views[process].deviations { compare(program, process, now) }
+    if !program.hasDeviations(views[process].deviations) { compare(program, process, now) }
     checkDetector(effects, program, process, now)
     take(input, program, process)
     if !effects.items.isEmpty { survey(effects, program, process, now) }
     if program.registry.version != healing.nodes[process].version { compareRegistry(program, process, now) }
+    if let degraded = program.dependencies?.value.degraded { healing.count(degraded: degraded, of: process) }
     if program.hasHealed { follow(program, process, now) }
   }
 

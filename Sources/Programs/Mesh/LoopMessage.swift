@@ -1,0 +1,228 @@
+import ControlLoop
+import Primitives
+
+/// A message between the parts of an `Arrangement` that run on different nodes.
+public enum LoopMessage: Hashable, Sendable {
+  /// A loop's question to the node that chooses its remedies, and the answer.
+  case question(Question)
+  case answer(Advice, incident: Incident.ID, question: UInt8)
+  /// An agent's message to its supervisor, and the supervisor's to the agent.
+  case status(NodeStatus)
+  case directive(Directive)
+}
+
+/// The wire format: the first byte is the kind of advice, or 3 for a question, 5 for a status and 6 for a directive.
+extension LoopMessage {
+  var bytes: [UInt8] {
+    var writer = WireWriter()
+    switch self {
+    case .answer(let advice, let incident, let question):
+      let (kind, time, number): (UInt8, Nanoseconds, Int) =
+        switch advice {
+        case .act(let remedy): (0, .zero, Int(remedy.rawValue))
+        case .wait(let time): (1, time, 0)
+        case .pause(let time, let nodes): (2, time, nodes)
+        case .escalate: (4, .zero, 0)
+        }
+      writer.write(kind)
+      writer.write(incident.rawValue)
+      writer.write(question)
+      writer.write(UInt64(time.count))
+      writer.write(UInt32(number))
+    case .question(let question):
+      writer.write(UInt8(3))
+      writer.write(question.incident.rawValue)
+      writer.write(question.number)
+      writer.write(question.cause.rawValue)
+      writer.write(question.subject.rawValue)
+      writer.write(question.remedies.map(\.rawValue))
+      writer.write(question.situation)
+    case .status(let status):
+      writer.write(UInt8(5))
+      writer.write(status)
+    case .directive(let directive):
+      writer.write(UInt8(6))
+      writer.write(directive)
+    }
+    return writer.bytes
+  }
+
+  static func decode(of source: NodeID, from reader: inout WireReader) throws(WireError) -> LoopMessage {
+    let position = reader.position
+    let kind = try reader.byte()
+    if kind == 5 { return .status(try reader.status()) }
+    if kind == 6 { return .directive(try reader.directive()) }
+    let (incident, number) = (Incident.ID(try reader.word32()), try reader.byte())
+    guard kind == 3 else {
+      let (time, value) = (try reader.time(), try reader.word32())
+      let advice: Advice? =
+        switch kind {
+        case 0: UInt8(exactly: value).flatMap(Remedy.init).map(Advice.act)
+        case 1: .wait(time)
+        case 2: .pause(time, nodes: Int(value))
+        case 4: .escalate
+        default: nil
+        }
+      guard let advice else { throw WireError(position: position, expected: "a question or an advice") }
+      return .answer(advice, incident: incident, question: number)
+    }
+    let (cause, subject): (Cause, NodeID) = (try reader.value(expected: "a cause"), NodeID(try reader.word32()))
+    let numbers = try reader.string()
+    let remedies = numbers.compactMap(Remedy.init)
+    guard !remedies.isEmpty, remedies.count == numbers.count else {
+      throw WireError(position: position, expected: "a question with remedies")
+    }
+    var question = Question(
+      asker: source, incident: incident, number: number, cause: cause, subject: subject, remedies: remedies)
+    question.situation = try reader.situation()
+    return .question(question)
+  }
+
+  var summary: String {
+    switch self {
+    case .question(let question):
+      "\(question.cause.summary) of \(question.subject.name): \(question.remedies.map(\.word).joined(separator: " or "))?"
+    case .answer(.act(let remedy), _, _): remedy.word
+    case .answer(.escalate, _, _): "ask the central node"
+    case .answer(.wait(let time), _, _), .answer(.pause(let time, _), _, _):
+      "wait \(HumanFormat.duration(time.count))"
+    case .status(let status): "status \(status.stamp.number), samples: \(status.samples.count)"
+    case .directive(let directive):
+      (["measure every \(HumanFormat.duration(directive.interval.count))"]
+        + directive.actions.map { "\($0.remedy.word) \($0.subject.name)" }).joined(separator: ", ")
+    }
+  }
+}
+
+extension WireWriter {
+  fileprivate mutating func write(flag: Bool) { write(UInt8(flag ? 1 : 0)) }
+
+  private mutating func write<Element>(list: [Element], _ each: (inout WireWriter, Element) -> Void) {
+    write(UInt32(list.count))
+    for element in list { each(&self, element) }
+  }
+
+  fileprivate mutating func write(_ situation: Situation) {
+    for quantity in Situation.Quantity.allCases { write(UInt64(situation[quantity])) }
+  }
+
+  private mutating func write(_ stamp: SequenceStamp) {
+    write(stamp.incarnation)
+    write(stamp.number)
+  }
+
+  private mutating func write(_ series: Series) {
+    write(series.metric.rawValue)
+    write(series.subject.rawValue)
+  }
+
+  private mutating func write(_ action: Directive.Action) {
+    write(action.ticket.rawValue)
+    write(action.attempt)
+    write(action.remedy.rawValue)
+    write(action.subject.rawValue)
+    write(action.cause.rawValue)
+    write(flag: action.outcome != nil)
+    if let outcome = action.outcome { write(outcome.rawValue) }
+  }
+
+  fileprivate mutating func write(_ status: NodeStatus) {
+    write(status.stamp)
+    write(list: status.samples) {
+      $0.write($1.series)
+      $0.write(UInt64($1.value))
+    }
+    write(list: status.forgotten) { $0.write($1) }
+    write(list: status.failing) { $0.write($1) }
+    write(flag: status.context.isDecider)
+    write(flag: status.context.isOutOfService)
+    write(list: status.context.outOfService) { $0.write($1.rawValue) }
+    for remedy in NodeStatus.possible { write(flag: status.context.possible.contains(remedy)) }
+    write(flag: status.situation != nil)
+    if let situation = status.situation { write(situation) }
+    write(list: status.restarts) { $0.write(UInt64($1.count)) }
+    write(flag: status.applied != nil)
+    if let applied = status.applied { write(applied) }
+    write(list: status.actions) { $0.write($1) }
+  }
+
+  fileprivate mutating func write(_ directive: Directive) {
+    write(directive.stamp)
+    write(directive.incarnation)
+    write(UInt64(directive.interval.count))
+    write(list: directive.actions) { $0.write($1) }
+  }
+}
+
+extension NodeStatus {
+  /// The remedies of `LoopContext.possible`.
+  fileprivate static let possible: [Remedy] = [.scaleUp, .clearCache]
+}
+
+extension WireReader {
+  private mutating func list<Element>(
+    _ each: (inout WireReader) throws(WireError) -> Element
+  ) throws(WireError) -> [Element] {
+    var list: [Element] = []
+    for _ in 0..<(try word32()) { list.append(try each(&self)) }
+    return list
+  }
+
+  /// At most 2⁶⁰ ns, so that sums of times do not overflow.
+  fileprivate mutating func time() throws(WireError) -> Nanoseconds {
+    Nanoseconds(Int64(min(try word64(), 1 << 60)))
+  }
+
+  fileprivate mutating func situation() throws(WireError) -> Situation {
+    var situation = Situation()
+    for quantity in Situation.Quantity.allCases { situation[quantity] = Int64(clamping: try word64()) }
+    return situation
+  }
+
+  private mutating func stamp() throws(WireError) -> SequenceStamp {
+    SequenceStamp(incarnation: try word32(), number: try word32())
+  }
+
+  private mutating func series() throws(WireError) -> Series {
+    Series(try value(expected: "a metric"), NodeID(try word32()))
+  }
+
+  private mutating func action() throws(WireError) -> Directive.Action {
+    let (ticket, attempt) = (Ticket(try word32()), try byte())
+    let remedy: Remedy = try value(expected: "a remedy of a mesh")
+    guard RemedySet.all.contains(remedy) else {
+      throw WireError(position: position - 1, expected: "a remedy of a mesh")
+    }
+    var action = Directive.Action(
+      ticket, attempt: attempt, remedy, NodeID(try word32()), against: try value(expected: "a cause"))
+    if try flag() { action.outcome = try value(expected: "an outcome") as ActionOutcome }
+    return action
+  }
+
+  fileprivate mutating func status() throws(WireError) -> NodeStatus {
+    var status = NodeStatus()
+    status.stamp = try stamp()
+    status.samples = try list { reader throws(WireError) in
+      NodeStatus.Value(try reader.series(), Int64(clamping: try reader.word64()))
+    }
+    status.forgotten = try list { reader throws(WireError) in try reader.series() }
+    status.failing = try list { reader throws(WireError) in try reader.series() }
+    (status.context.isDecider, status.context.isOutOfService) = (try flag(), try flag())
+    status.context.outOfService = try list { reader throws(WireError) in NodeID(try reader.word32()) }
+    for remedy in NodeStatus.possible where try flag() { status.context.possible.insert(RemedySet(remedy)) }
+    if try flag() { status.situation = try situation() }
+    status.restarts = try list { reader throws(WireError) in try reader.time() }
+    if try flag() { status.applied = try stamp() }
+    status.actions = try list { reader throws(WireError) in try reader.action() }
+    return status
+  }
+
+  fileprivate mutating func directive() throws(WireError) -> Directive {
+    let (stamp, incarnation, interval) = (try stamp(), try word32(), try time())
+    guard interval > .zero else { throw WireError(position: position - 8, expected: "a positive interval") }
+    var directive = Directive(interval: interval)
+    (directive.stamp, directive.incarnation) = (stamp, incarnation)
+    directive.actions = try list { reader throws(WireError) in try reader.action() }
+    return directive
+  }
+}
