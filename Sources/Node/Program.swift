@@ -44,6 +44,11 @@ public protocol Program: Sendable {
   ///
   /// It must not change the state. It is `mutating` only because the compiler would copy the program otherwise.
   mutating func prefetch(for message: borrowing Message)
+
+  /// The same hint one event later, when that memory can be read without waiting.
+  ///
+  /// - Returns: the host to which the step will probably send a message; nil if there is none, or if that is not known.
+  mutating func prefetchAgain(for message: borrowing Message, from sender: NodeID) -> NodeID?
 }
 
 extension Program {
@@ -56,6 +61,8 @@ extension Program {
   public func measure(_ gauges: inout Gauges, at now: Instant) {}
   @inlinable
   public func prefetch(for message: borrowing Message) {}
+  @inlinable
+  public func prefetchAgain(for message: borrowing Message, from sender: NodeID) -> NodeID? { nil }
 }
 
 /// A message between processes: a typed value with a known encoded size and a wire format.

@@ -4,10 +4,11 @@
 /// It has value semantics: copies share the elements until one of them changes, so that outboxes can be sent between
 /// threads.
 public struct Outbox<Element: Sendable>: @unchecked Sendable {
-  @usableFromInline var storage: OutboxStorage<Element>
+  /// nil until the first element is appended. Many outboxes never get one, and then cost no allocation and no cache miss.
+  @usableFromInline var storage: OutboxStorage<Element>?
 
   @inlinable
-  public init() { storage = .make(capacity: 2) }
+  public init() {}
 
   public init(_ elements: some Sequence<Element>) {
     self.init()
@@ -15,16 +16,16 @@ public struct Outbox<Element: Sendable>: @unchecked Sendable {
   }
 
   @inlinable
-  public var count: Int { storage.head.pointee.end &- storage.head.pointee.first }
+  public var count: Int { storage?.count ?? 0 }
 
   @inlinable
-  public var isEmpty: Bool { storage.head.pointee.end == storage.head.pointee.first }
+  public var isEmpty: Bool { count == 0 }
 
   @inlinable
   public mutating func append(_ element: consuming Element) {
-    if !isKnownUniquelyReferenced(&storage) || !storage.hasRoom { storage = .copy(of: storage) }
-    let head = storage.head
-    (storage.elements + head.pointee.end).initialize(to: element)
+    if !isKnownUniquelyReferenced(&storage) || !storage.unsafelyUnwrapped.hasRoom { storage = .copy(of: storage) }
+    let head = storage.unsafelyUnwrapped.head
+    (storage.unsafelyUnwrapped.elements + head.pointee.end).initialize(to: element)
     head.pointee.end &+= 1
   }
 
@@ -33,8 +34,8 @@ public struct Outbox<Element: Sendable>: @unchecked Sendable {
   public mutating func popFirst() -> Element? {
     guard !isEmpty else { return nil }
     if !isKnownUniquelyReferenced(&storage) { storage = .copy(of: storage) }
-    let head = storage.head
-    let element = (storage.elements + head.pointee.first).move()
+    let head = storage.unsafelyUnwrapped.head
+    let element = (storage.unsafelyUnwrapped.elements + head.pointee.first).move()
     head.pointee.first &+= 1
     if head.pointee.first == head.pointee.end {
       head.pointee.first = 0
@@ -51,6 +52,7 @@ public struct Outbox<Element: Sendable>: @unchecked Sendable {
   /// Calls `body` with all elements, in order. The buffer is valid only during the call.
   @inlinable
   public func withElements<R>(_ body: (UnsafeBufferPointer<Element>) -> R) -> R {
+    guard let storage else { return body(UnsafeBufferPointer(start: nil, count: 0)) }
     defer { withExtendedLifetime(storage) {} }
     return body(UnsafeBufferPointer(start: storage.elements + storage.head.pointee.first, count: count))
   }
@@ -63,6 +65,7 @@ public struct Outbox<Element: Sendable>: @unchecked Sendable {
   @inlinable
   @inline(__always)
   package func lendEach(_ body: (Element) -> Void) {
+    guard let storage else { return }
     withUnsafeTemporaryAllocation(of: Element.self, capacity: 1) { place in
       guard let place = place.baseAddress else { return }
       for number in storage.head.pointee.first..<storage.head.pointee.end {
@@ -108,12 +111,17 @@ final class OutboxStorage<Element: Sendable>: ManagedBuffer<OutboxStorage.Header
   var elements: UnsafeMutablePointer<Element> { withUnsafeMutablePointerToElements { $0 } }
 
   @inlinable
+  var count: Int { head.pointee.end &- head.pointee.first }
+
+  @inlinable
   var hasRoom: Bool { head.pointee.end < head.pointee.capacity }
 
   /// Copies the elements to a new buffer with room for more.
-  @usableFromInline
-  static func copy(of other: OutboxStorage) -> OutboxStorage {
-    let count = other.head.pointee.end - other.head.pointee.first
+  @inlinable
+  @inline(never)
+  static func copy(of other: OutboxStorage?) -> OutboxStorage {
+    guard let other else { return make(capacity: 4) }
+    let count = other.count
     let copy = make(capacity: Swift.max(4, count * 2))
     copy.elements.initialize(from: other.elements + other.head.pointee.first, count: count)
     copy.head.pointee.end = count

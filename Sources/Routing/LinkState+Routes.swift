@@ -17,7 +17,12 @@ extension LinkState {
   }
 
   /// Starts to load what `nextHop(to:)` reads into the processor's cache.
-  public func prefetchHop(to destination: NodeID) { paths?.hops.prefetch(destination.index) }
+  public func prefetchHop(to destination: NodeID) { paths?.hops.prefetch(destination.index, withCount: false) }
+
+  /// Like `nextHop(to:)`, but nil if the routes would have to be computed first.
+  public func knownHop(to destination: NodeID) -> NodeID? {
+    destination.index < topology.nodes ? paths?.firstHop(to: destination.index) : nil
+  }
 
   private mutating func computePaths() {
     paths =

@@ -12,8 +12,11 @@ struct ShortestPaths: Sendable {
   /// The distance to each destination; empty for a full mesh, and if they were not asked for.
   let distances: ContiguousArray<UInt32>
 
+  /// - Precondition: the destination exists. Release builds do not check this again: in a large mesh the table's count is on another
+  ///   page of memory than most hops, which would be a second cache miss.
   func firstHop(to destination: Int) -> NodeID? {
-    hops[destination] == Self.unreached ? nil : NodeID(UInt32(hops[destination]))
+    let hop = hops.withUnsafeBufferPointer { $0[destination] }
+    return hop == Self.unreached ? nil : NodeID(UInt32(hop))
   }
 
   /// Dijkstra's algorithm. If several shortest paths lead to a node, the lowest of their first hops is used. It is

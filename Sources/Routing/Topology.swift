@@ -171,6 +171,9 @@ public struct Neighbours: RandomAccessCollection, Sendable {
   public var startIndex: Int { 0 }
   public var endIndex: Int { row.count }
 
+  /// Starts to load the first neighbors into the processor's cache.
+  public func prefetch() { listed.prefetch(row.lowerBound, bytes: 16) }
+
   /// The index of a node among the neighbors; nil if it is not one of them. O(log n).
   public func position(of node: NodeID) -> Int? {
     guard let missing else { return listed.position(of: node.index, in: row).map { $0 - row.lowerBound } }

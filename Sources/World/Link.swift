@@ -4,33 +4,36 @@ import RPC
 
 /// One directed link between two hosts: its current behavior and the state of its connection.
 @usableFromInline struct Link: Sendable {
+  // Each datagram reads the properties up to `ordinals`. They come first, so that the others need not be prefetched.
+  @inlinable static var bytesOfADatagram: Int { 96 }
+
   @usableFromInline let from: NodeID
   @usableFromInline let to: NodeID
   /// Most links have the same profile. They share it, so that more of them fit into the processor's caches.
   @usableFromInline var shared: Boxed<LinkProfile>
-  /// Cached here, so that the profile is not read for every message.
-  @usableFromInline var dropsOrCorrupts: Bool
   /// The number of the connection. Messages that were sent over an earlier one never arrive.
   @usableFromInline var connection: UInt32 = 0
-  @usableFromInline var closeReason = DropReason.reset
-  /// The fault that ended it; -1 if none did.
-  @usableFromInline var closedBy: Int32 = -1
-  @usableFromInline var state = ConnectionState.closed
-  @usableFromInline var dialling = Dialling()
-  @usableFromInline var connectAttempts: UInt32 = 0
+  /// Cached here, so that the profile is not read for every message.
+  @usableFromInline var dropsOrCorrupts: Bool
   /// Whether active faults cut the link, hold its messages, or change its behavior.
   @usableFromInline var isCut = false
   @usableFromInline var isHeld = false
   @usableFromInline var isChanged = false
   /// Whether one of those changes affects only some kinds of messages.
   @usableFromInline var dependsOnKind = false
+  /// The number of messages sent so far, by kind.
+  @usableFromInline var ordinals = InlineArray<16, UInt32>(repeating: 0)
+  @usableFromInline var state = ConnectionState.closed
+  @usableFromInline var closeReason = DropReason.reset
+  /// The fault that ended the last connection; -1 if none did.
+  @usableFromInline var closedBy: Int32 = -1
+  @usableFromInline var connectAttempts: UInt32 = 0
+  @usableFromInline var resets: UInt32 = 0
+  @usableFromInline var dialling = Dialling()
   /// When the transmission of everything sent so far ends.
   @usableFromInline var freeAt = Instant.zero
   /// The latest arrival so far. On a stream, no later message arrives before it.
   @usableFromInline var lastArrival = Instant.zero
-  /// The number of messages sent so far, by kind.
-  @usableFromInline var ordinals = InlineArray<16, UInt32>(repeating: 0)
-  @usableFromInline var resets: UInt32 = 0
 
   @inlinable
   init(from: NodeID, to: NodeID, profile: LinkProfile) {
@@ -93,7 +96,7 @@ import RPC
 @usableFromInline struct LinkTable: Sendable {
   @usableFromInline var links: ContiguousArray<Link> = []
   /// A hash table with open addressing and linear probing. A slot holds a link's index plus one, or 0 if it is free.
-  /// The size is a power of two, and at most half of the slots are used.
+  /// The size is a power of two, and at most a quarter of the slots are used, because each collision reads another link.
   @usableFromInline var slots = ContiguousArray<UInt32>(repeating: 0, count: 64)
 
   @inlinable
@@ -107,9 +110,15 @@ import RPC
     return nil
   }
 
+  /// Starts to load the link that `find` looks at first.
+  @inlinable
+  func prefetch(from: NodeID, to: NodeID) {
+    links.prefetch(Int(slots[place(from, to)]) &- 1, bytes: Link.bytesOfADatagram)
+  }
+
   /// - Precondition: the link is not in the table.
   @usableFromInline mutating func insert(_ link: Link) -> Int {
-    if (links.count + 1) * 2 > slots.count {
+    if (links.count + 1) * 4 > slots.count {
       slots = ContiguousArray(repeating: 0, count: slots.count * 2)
       for index in links.indices { occupy(index, links[index]) }
     }

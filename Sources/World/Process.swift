@@ -35,11 +35,17 @@ import Telemetry
     case timer(TimerID)
   }
 
+  // Each step reads the properties up to `program`. They come first, so that the others need not be prefetched.
+  @inlinable static var bytesOfAStep: Int { 56 &+ MemoryLayout<P>.size }
+
   @usableFromInline let endpoint: Endpoint
-  @usableFromInline var program: P
   @usableFromInline var state = ProcessState.down
   /// The number of the current incarnation. Events for an earlier one are ignored.
   @usableFromInline var incarnation: UInt32 = 0
+  @usableFromInline var held = Outbox<Held>()
+  @usableFromInline var status: Status
+  @usableFromInline var digest = Digest()
+  @usableFromInline var program: P
   @usableFromInline var restarts: UInt64 = 0
   /// The index of the program variant that it is started with.
   @usableFromInline var variant = 0
@@ -55,10 +61,7 @@ import Telemetry
   @usableFromInline var disk = ProcessDisk<P.Record>()
   /// The last write that became durable in this incarnation.
   @usableFromInline var completed = WriteToken(0)
-  @usableFromInline var held = Outbox<Held>()
   @usableFromInline var backlog: ContiguousArray<Waiting> = []
-  @usableFromInline var status: Status
-  @usableFromInline var digest = Digest()
 
   @inlinable
   init(endpoint: Endpoint, program: P) {

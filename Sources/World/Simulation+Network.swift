@@ -52,6 +52,8 @@ extension Simulation {
     counts.bytesSent &+= UInt64(message.wireSize)
     counts.byKind[Int(kind)] &+= 1
     let number = links.find(from: from.host, to: to.host) ?? addLink(from: from.host, to: to.host)
+    // A process that sends to all of its peers has usually added their links in the same order.
+    if isLarge, !effects.items.isEmpty { links.links.prefetch(number &+ 1, bytes: Link.bytesOfADatagram) }
     let ordinal = links.links[number].nextOrdinal(kind)
     let key = Entities.message(from: from.word, to: to.word, kind: kind, group: 0)
     if recorder.isOn { recordSending(of: message, from: index, to: target, ordinal) }

@@ -5,16 +5,17 @@ import Primitives
 /// In a large cluster each event is for another process, whose state is not in the processor's cache. Most of the time of a step
 /// would be spent waiting for memory, so the state is requested while earlier events run.
 extension Simulation {
-  /// Measured with meshes: at 1,000 nodes prefetching costs as much as it saves.
+  /// Measured with meshes: at 1,000 nodes prefetching saves about as much as it costs.
   @inlinable
   var isLarge: Bool { processes.count >= 2_000 }
 
-  /// Requests the process of a later event. The process of an earlier one has arrived by now, and can request what it refers to.
+  /// Requests the process of a later event. The process of an earlier one has arrived by now, and can request what it refers to. For
+  /// the next event that has arrived too, and tells over which link the process will send.
   @inlinable
   mutating func prefetch() {
-    switch queue.peek(ahead: 3) {
+    switch queue.peek(ahead: 2) {
     case .delivery(let delivery)?:
-      links.links.prefetch(Int(delivery.link), bytes: 64)
+      links.links.prefetch(Int(delivery.link), bytes: 32)
       prefetch(process: Int(delivery.to))
     case .timer(let process, _)?, .work(let process)?: prefetch(process: Int(process))
     default: break
@@ -22,12 +23,18 @@ extension Simulation {
     if case .delivery(let delivery)? = queue.peek(ahead: 1) {
       processes[Int(delivery.to)].program.prefetch(for: delivery.message)
     }
+    if case .delivery(let delivery)? = queue.peek(ahead: 0) {
+      let (from, to) = (NodeID(UInt32(delivery.from)), NodeID(UInt32(delivery.to)))
+      if let next = processes[to.index].program.prefetchAgain(for: delivery.message, from: from) {
+        links.prefetch(from: to, to: next)
+      }
+    }
   }
 
   @inlinable
   @inline(__always)
   func prefetch(process index: Int) {
-    processes.prefetch(index)
+    processes.prefetch(index, bytes: Process<P>.bytesOfAStep)
     clocks.prefetch(index)
     draws.prefetch(index)
     checker.prefetch(process: index)

@@ -70,6 +70,14 @@ struct MeshHealingTests {
     #expect(events.contains { $0.kind == .closed(.recovered, NodeID(6)) })
   }
 
+  @Test(
+    "A central loop meets the expectations of scenarios that were written for a loop in each node",
+    arguments: ["lossy-node", "partition", "limit", "scale", "cache", "upstream"])
+  func central(fault: String) throws {
+    let scenario = try Shelf.read("mesh/heal-\(fault).yaml", ("cluster.mesh.healing.arrangement", "central"))
+    #expect(try Run(scenario, telemetry: .off).perform().verdict == .pass)
+  }
+
   @Test("A mesh that is large enough for prefetching serves requests while a node crashes")
   func large() throws {
     let value = try run(

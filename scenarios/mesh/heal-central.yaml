@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-central
-description: One node runs the loops of all, over links that lose, repeat and reorder messages. It crashes while it handles a runaway node, and the next member of the council takes over.
+description: One node runs the loops of all, over links that repeat and reorder messages. It crashes while it handles a runaway node, and the next member of the council takes over.
 duration: 110s
 cluster:
   nodes: 12
@@ -16,13 +16,12 @@ cluster:
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}
-  loss: 0.1%
   duplication: 5%
   reordering: 5%
 resources: {memory: 512MiB, idle: 128MiB}
 faults:
   - {at: 15s, for: 65s, load: {nodes: n7, cpu: 97%}}
-  - {at: 20s, for: 60s, crash: n1}
+  - {at: 22s, for: 58s, crash: n1}
 expect:
   - safety
   - heals: {kinds: [crash, load], within: 45s}

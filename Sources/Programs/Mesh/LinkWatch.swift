@@ -59,9 +59,9 @@ package struct LinkWatch: Sendable {
 
   var hasLinks: Bool { !watches.isEmpty }
 
-  func prefetch() {
-    watches.prefetch(0, bytes: 8 * MemoryLayout<Watch>.stride)
-    sentAt.prefetch(0, bytes: 8 * MemoryLayout<Instant>.stride)
+  func prefetch(_ link: Int, forHello: Bool) {
+    watches.prefetch(link)
+    if forHello { sentAt.prefetch(Int(round % 8)) }
   }
 
   /// Records that a message arrived over the link.

@@ -159,10 +159,21 @@ public struct Mesh: Program {
   }
 
   public mutating func prefetch(for message: borrowing MeshMessage) {
-    watch.prefetch()
+    neighbours.prefetch()
+    if let node = nextDestination(after: message) { routes.prefetchHop(to: node) }
+  }
+
+  public mutating func prefetchAgain(for message: borrowing MeshMessage, from sender: NodeID) -> NodeID? {
+    let destination = nextDestination(after: message)
+    if let link = neighbours.position(of: sender) { watch.prefetch(link, forHello: destination == nil) }
+    return destination.flatMap { routes.knownHop(to: $0) }
+  }
+
+  /// The node to which a packet is forwarded, or an answer to it is sent.
+  private func nextDestination(after message: borrowing MeshMessage) -> NodeID? {
     switch message {
-    case .packet(let packet): routes.prefetchHop(to: packet.destination == id ? packet.source : packet.destination)
-    default: break
+    case .packet(let packet): packet.destination == id ? packet.source : packet.destination
+    default: nil
     }
   }
 
