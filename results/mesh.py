@@ -78,7 +78,9 @@ def detectors():
         outs = [f"{folder}/detectors-{group}-{column}" for column in range(len(columns))]
         for out, more in zip(outs, columns.values()):
             run("sweep", scenarios, "--seeds", "1..10", "--no-report", "--out", out, settings=settings + more)
-        for cells in join(*(table(out, "diagnosis_time,false_alarms,false_deaths_of_healthy") for out in outs)):
+        # `diagnosis_time` would mix the crash with the times in which messages are held.
+        time = "detection_time" if name else "diagnosis_time"
+        for cells in join(*(table(out, f"{time},false_alarms,false_deaths_of_healthy") for out in outs)):
             rows.append([name or cells[0][0], *(" / ".join([row[-3], *(cell.split(" ±")[0] for cell in row[-2:])]) for row in cells)])
     print("### Detectors\n")
     show(["fault", *columns], *rows)

@@ -12,6 +12,8 @@ public struct NodeStatus: Hashable, Sendable {
   }
 
   public var stamp = SequenceStamp()
+  /// A session begins when the node starts, and whenever it turns to another supervisor. This is the stamp of its first status.
+  public var session = SequenceStamp()
   /// The measurements since the last status, and the series that have ended since then.
   public var samples: [Value] = []
   public var forgotten: [Series] = []
@@ -19,7 +21,9 @@ public struct NodeStatus: Hashable, Sendable {
   public var failing: [Series] = []
   /// Without the experience, for which the supervisor uses its own.
   public var context = LoopContext()
-  /// nil unless the policy is `whatIf`.
+  /// The version of the group's decisions on which `context.isOutOfService` is based. The host fills it in.
+  public var version: UInt64 = 0
+  /// The host fills this in too; nil unless the policy is `whatIf`.
   public var situation: Situation?
   /// How long ago the node restarted itself, for each restart that counts toward the `RemedyLimit`.
   public var restarts: [Nanoseconds] = []
@@ -52,8 +56,8 @@ public struct Directive: Hashable, Sendable {
   }
 
   public var stamp = SequenceStamp()
-  /// The incarnation of the node for which it is meant. A later one ignores it, and so does not repeat a restart.
-  public var incarnation: UInt32 = 0
+  /// The session for which it is meant. The node ignores it in a later one, and so does not repeat a restart.
+  public var session = SequenceStamp()
   /// The time between two measurements; positive.
   public var interval: Nanoseconds
   /// The attempts in progress, and the remedies that stay in force.
@@ -144,9 +148,11 @@ public struct LoopAgent: Sendable {
 
   /// Returns the status to send; nil if there is nothing new. From then on only this supervisor's directives are applied.
   public mutating func nextStatus(for supervisor: NodeID, at now: Instant) -> NodeStatus? {
-    if supervisor != self.supervisor { (self.supervisor, status.applied, hasNews) = (supervisor, nil, true) }
-    guard exchange(&hasNews, with: false) else { return nil }
+    guard exchange(&hasNews, with: false) || supervisor != self.supervisor else { return nil }
     status.stamp.number &+= 1
+    if supervisor != self.supervisor {
+      (self.supervisor, status.session, status.applied) = (supervisor, status.stamp, nil)
+    }
     status.restarts = restarts.map { now - $0 }
     defer { (status.samples, status.forgotten) = ([], []) }
     return status
@@ -159,7 +165,7 @@ public struct LoopAgent: Sendable {
     guard source == supervisor else { return }
     // Each directive is answered, because the supervisor may have missed the last status.
     hasNews = true
-    guard directive.incarnation == status.stamp.incarnation else { return }
+    guard directive.session == status.session else { return }
     if let applied = status.applied, directive.stamp <= applied { return }
     // The tickets of another supervisor, or of its earlier incarnation, have nothing to do with the present ones.
     let continues = status.applied?.incarnation == directive.stamp.incarnation

@@ -144,4 +144,10 @@ public struct RulePlanner: Planning, Hashable {
     cooling.removeAll { $0.end <= now || ($0.remedy == remedy && $0.subject == subject) }
     cooling.append(Cooling(remedy: remedy, subject: subject, end: now + settings.cooldown))
   }
+
+  /// Replaces the restarts of a node that count for the `RemedyLimit`.
+  mutating func count(restarts moments: [Instant], of node: NodeID, _ limit: RemedyLimit) {
+    counted.removeAll { $0.remedy == .restart && $0.subject == node }
+    counted += moments.map { Cooling(remedy: .restart, subject: node, end: $0 + limit.window) }
+  }
 }

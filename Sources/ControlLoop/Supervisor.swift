@@ -24,7 +24,11 @@ public struct Supervisor: Sendable {
     /// When the node's incidents are withdrawn unless a status arrives; nil if there is nothing to withdraw or to send.
     var givesUpAt: Instant?
 
-    var nextWake: Instant? { [loop.nextWake, resendAt, givesUpAt].compactMap { $0 }.min() }
+    /// Whether a status is overdue. The loop then stands still, because the node may have another supervisor by now.
+    func isSilent(at time: Instant) -> Bool { time - heardAt > loop.interval + Supervisor.resendTime }
+
+    var loopWake: Instant? { loop.nextWake.flatMap { isSilent(at: $0) ? nil : $0 } }
+    var nextWake: Instant? { [loopWake, resendAt, givesUpAt].compactMap { $0 }.min() }
   }
 
   private let incarnation: UInt32
@@ -60,21 +64,34 @@ public struct Supervisor: Sendable {
   ) {
     let place = place(of: node)
     if place == members.count || members[place].loop.id != node {
-      var loop = StandardLoop(id: node, settings: settings)
-      for age in status.restarts { loop.remember(.restart, at: now - age) }
+      let loop = StandardLoop(id: node, settings: settings)
       members.insert(
         Member(loop: loop, status: status, heardAt: now, directive: Directive(interval: loop.interval)), at: place)
     } else if status.stamp <= members[place].status.stamp {
       return
     }
-    let hasRestarted = status.stamp.incarnation != members[place].status.stamp.incarnation
-    (members[place].status, members[place].heardAt) = (status, now)
+    let last = exchange(&members[place].status, with: status)
+    let hasRestarted = status.session.incarnation != last.session.incarnation
+    members[place].heardAt = now
+    if status.version < last.version {
+      // A restarted node does not know at first that it is out of service.
+      members[place].status.version = last.version
+      members[place].status.context.isOutOfService = last.context.isOutOfService
+    }
+    if status.session != last.session, !hasRestarted {
+      // The node has had another supervisor meanwhile, so the incidents are out of date.
+      members[place].loop.withdraw(at: now, &orders)
+    }
     for action in members[place].directive.actions where action.outcome == nil {
       // A node cannot report its own restart. Its new incarnation is the evidence.
       let isRestart = hasRestarted && action.remedy == .restart && action.subject == node
       let told = status.applied?.incarnation == incarnation ? status.actions.first(where: action.isSame) : nil
       guard let outcome = isRestart ? .done : told?.outcome else { continue }
       members[place].loop.completed(action.ticket, attempt: Int(action.attempt), outcome, at: now, &orders)
+    }
+    if let limit = settings.value.limit {
+      // The node also knows the restarts that other supervisors have ordered, and those that took too long to be confirmed.
+      members[place].loop.planner.count(restarts: status.restarts.map { now - $0 }, of: node, limit)
     }
     members[place].loop.observe(status, at: now)
     members[place].loop.cycle(at: now, context(place, experience), &orders)
@@ -89,6 +106,7 @@ public struct Supervisor: Sendable {
   ) {
     for (question, advice) in advisor.answer(at: now, experience, settings.value, draw: draw) {
       let place = place(of: question.asker)
+      guard !members[place].isSilent(at: now) else { continue }
       members[place].loop.advised(
         advice, on: question.incident, question: question.number, at: now, context(place, experience), &orders)
       direct(place, at: now, &outputs)
@@ -96,7 +114,7 @@ public struct Supervisor: Sendable {
     for place in members.indices where members[place].nextWake.map({ $0 <= now }) == true {
       if let due = members[place].givesUpAt, due <= now {
         members[place].loop.withdraw(at: now, &orders)
-      } else if let due = members[place].loop.nextWake, due <= now {
+      } else if let due = members[place].loopWake, due <= now {
         members[place].loop.wake(at: now, context(place, experience), &orders)
       }
       direct(place, at: now, &outputs)
@@ -118,12 +136,12 @@ public struct Supervisor: Sendable {
     var directive = member.directive
     while let order = orders.popFirst() { apply(order, of: member, to: &directive.actions, at: now, &outputs) }
     directive.stamp.incarnation = incarnation
-    (directive.incarnation, directive.interval) = (member.status.stamp.incarnation, member.loop.interval)
+    (directive.session, directive.interval) = (member.status.session, member.loop.interval)
     if directive != member.directive {
       directive.stamp.number &+= 1
       (member.directive, member.resendAt) = (directive, now)
     }
-    // A restart must have time to end, even if the loop expects a status every few seconds.
+    // The supervisor gives up a silent node at this time. It waits at least as long as an action may take, because a restart is silent.
     let end = member.heardAt + max(settings.value.staleAfter(member.loop.mode), settings.value.actionLimit)
     let isSettled = member.status.applied == directive.stamp && directive.actions.allSatisfy { $0.outcome != nil }
     if isSettled || (now >= end && member.loop.isQuiet) {
@@ -159,8 +177,10 @@ public struct Supervisor: Sendable {
         if !actions[place].isInForce { actions.remove(at: place) }
       }
       outputs.append(.report(report, of: member.loop.id))
-    // An abandoned action also ends, and the loop's `nextWake` replaces its timer.
-    case .abandon, .setTimer: break
+    // The report that the action has ended follows.
+    case .abandon: break
+    // `loopWake` takes the place of the timer.
+    case .setTimer: break
     }
   }
 }

@@ -45,7 +45,7 @@ public protocol Program: Sendable {
   /// It must not change the state. It is `mutating` only because the compiler would copy the program otherwise.
   mutating func prefetch(for message: borrowing Message)
 
-  /// The same hint one event later, when that memory can be read without waiting.
+  /// Called one event after `prefetch(for:)`, when the memory that it has requested can be read without waiting. It must not change the state.
   ///
   /// - Returns: the host to which the step will probably send a message; nil if there is none, or if that is not known.
   mutating func prefetchAgain(for message: borrowing Message, from sender: NodeID) -> NodeID?

@@ -9,8 +9,8 @@ extension Simulation {
   @inlinable
   var isLarge: Bool { processes.count >= 2_000 }
 
-  /// Requests the process of a later event. The process of an earlier one has arrived by now, and can request what it refers to. For
-  /// the next event that has arrived too, and tells over which link the process will send.
+  /// Works in three stages, each of which reads what the one before has requested. For the third event from now it requests the process.
+  /// For the second, the program requests the memory that it refers to. For the next one, it requests the link over which the process will send.
   @inlinable
   mutating func prefetch() {
     switch queue.peek(ahead: 2) {

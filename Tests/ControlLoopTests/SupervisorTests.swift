@@ -93,12 +93,30 @@ struct SupervisorTests {
     #expect(pair.directives.count == 1 && pair.supervisor.nextWake == nil)
   }
 
-  @Test("A node whose measurements do not arrive does nothing by itself")
+  @Test("A supervisor tries no further remedy on a silent node, and learns nothing from the silence")
   func cutOff() {
     var pair = Pair()
-    (pair.levels[loss(1)], pair.up) = (300_000, { 0 })
+    (pair.levels[cpu], pair.down) = (990_000, { 0 })
+    pair.run(seconds: 5)
+    pair.up = { 0 }
     pair.run(seconds: 100)
-    #expect(pair.reports.isEmpty && pair.performed.isEmpty)
+    #expect(pair.reports.count { if case .began = $0 { true } else { false } } == 1)
+    #expect(!pair.reports.contains { if case .checked = $0 { true } else { false } })
+  }
+
+  @Test("A node that returns to its supervisor does not carry out what was ordered before it left")
+  func returning() throws {
+    var pair = Pair()
+    (pair.levels[cpu], pair.down) = (990_000, { 0 })
+    pair.run(seconds: 5)
+    let old = try #require(pair.directives.last)
+    #expect(old.actions.map(\.remedy) == [.restart])
+    _ = pair.agent.nextStatus(for: n(8), at: pair.now)
+    (pair.levels[cpu], pair.down) = (100_000, { 1 })
+    pair.run(seconds: 1)
+    pair.deliver(old, from: pair.host)
+    pair.run(seconds: 5)
+    #expect(pair.performed.isEmpty && pair.causes.isEmpty)
   }
 
   @Test(

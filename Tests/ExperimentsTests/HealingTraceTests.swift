@@ -42,4 +42,13 @@ struct HealingTraceTests {
     let cycles = spans.filter { $0.key.type == .cycle }.map { children[$0.context.span]?.map(\.key.type) }
     #expect(cycles.count > 150 && Set(cycles) == [[.monitor, .analyze, .plan, .execute, .knowledge]])
   }
+
+  @Test(
+    "A supervisor has separate spans for the incidents of different nodes, although each loop counts them from 0")
+  func supervisor() throws {
+    let result = try Run(Shelf.read("mesh/heal-name-service.yaml", ("cluster.mesh.healing.arrangement", "central")))
+      .perform()
+    let spans = result.recording.traces.spans.filter { $0.key.type == .incident }
+    #expect(spans.count > 10 && spans.count == result.incidents.count && spans.allSatisfy { $0.status == .ok })
+  }
 }

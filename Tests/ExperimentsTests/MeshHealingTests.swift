@@ -78,6 +78,19 @@ struct MeshHealingTests {
     #expect(try Run(scenario, telemetry: .off).perform().verdict == .pass)
   }
 
+  @Test(
+    "The limit holds under a central loop if restarts are slow, or if another supervisor has ordered them",
+    arguments: [("35s", ""), ("5s", ", {at: 20s, for: 110s, partition: {isolate: n1}}")])
+  func centralLimit(restart: String, fault: String) throws {
+    let scenario = try Shelf.read(
+      "mesh/heal-limit.yaml", ("cluster.mesh.healing.arrangement", "central"), ("cluster.restart_after", restart),
+      ("duration", "330s"),
+      ("faults", "[{at: 10s, for: 300s, leak: {nodes: n4, rate: 8MB/s}}\(fault)]"))
+    let incidents = try Run(scenario, telemetry: .off).perform().incidents.filter { $0.cause == "memory_pressure" }
+    #expect(incidents.flatMap(\.actions).count { $0.remedy == "restart" } == 2)
+    #expect(incidents.contains { $0.handedOver != nil })
+  }
+
   @Test("A mesh that is large enough for prefetching serves requests while a node crashes")
   func large() throws {
     let value = try run(

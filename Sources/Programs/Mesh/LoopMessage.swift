@@ -128,6 +128,8 @@ extension WireWriter {
 
   fileprivate mutating func write(_ status: NodeStatus) {
     write(status.stamp)
+    write(status.session)
+    write(status.version)
     write(list: status.samples) {
       $0.write($1.series)
       $0.write(UInt64($1.value))
@@ -148,7 +150,7 @@ extension WireWriter {
 
   fileprivate mutating func write(_ directive: Directive) {
     write(directive.stamp)
-    write(directive.incarnation)
+    write(directive.session)
     write(UInt64(directive.interval.count))
     write(list: directive.actions) { $0.write($1) }
   }
@@ -201,7 +203,7 @@ extension WireReader {
 
   fileprivate mutating func status() throws(WireError) -> NodeStatus {
     var status = NodeStatus()
-    status.stamp = try stamp()
+    (status.stamp, status.session, status.version) = (try stamp(), try stamp(), try word64())
     status.samples = try list { reader throws(WireError) in
       NodeStatus.Value(try reader.series(), Int64(clamping: try reader.word64()))
     }
@@ -218,10 +220,10 @@ extension WireReader {
   }
 
   fileprivate mutating func directive() throws(WireError) -> Directive {
-    let (stamp, incarnation, interval) = (try stamp(), try word32(), try time())
+    let (stamp, session, interval) = (try stamp(), try stamp(), try time())
     guard interval > .zero else { throw WireError(position: position - 8, expected: "a positive interval") }
     var directive = Directive(interval: interval)
-    (directive.stamp, directive.incarnation) = (stamp, incarnation)
+    (directive.stamp, directive.session) = (stamp, session)
     directive.actions = try list { reader throws(WireError) in try reader.action() }
     return directive
   }

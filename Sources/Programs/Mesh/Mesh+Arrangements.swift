@@ -2,7 +2,7 @@ import ControlLoop
 import Node
 import Primitives
 
-/// The node's part in an `Arrangement`: it asks for advice and gives it, or it has a supervisor and is one.
+/// The node's part in an `Arrangement`: its messages to its advisor or supervisor, and its work as one of these for other nodes.
 extension Mesh {
   // MARK: Who is responsible
 
@@ -61,11 +61,12 @@ extension Mesh {
   mutating func sendStatus(_ context: inout StepContext, _ effects: inout Effects<Mesh>) -> Bool {
     guard healing.agent != nil else { return false }
     let candidates = healing.settings.loop.arrangement == .region ? region : healing.settings.council
-    // Routes show a failure much sooner than probes, above all to a node that has just restarted and considers all others alive.
+    // Routes show a failure much sooner than probes. This matters most after a restart, when the node considers all others alive.
     let supervisor =
       candidates.first { $0 == id || members.status(of: $0) != .dead && routes.nextHop(to: $0) != nil }
       ?? candidates[0]
     guard var status = healing.agent?.value.nextStatus(for: supervisor, at: context.monotonic) else { return false }
+    status.version = registry.version
     if healing.settings.loop.policy == .whatIf { status.situation = situation }
     deliver(.status(status), to: supervisor, &context, &effects)
     return true

@@ -194,9 +194,9 @@ public struct Mesh: Program {
     if heals { (healing.membersHaveChanged, hasHealed) = (true, true) }
   }
 
-  /// Whether these are the members that deviate from their initial state. A checker that read them itself would copy `members`.
+  /// Whether `members.deviations` equals the argument. A checker that compared them itself would copy `members`.
   @inline(never)
-  package func hasDeviations(_ deviations: ContiguousArray<Membership.Update>) -> Bool {
+  package func deviationsEqual(_ deviations: ContiguousArray<Membership.Update>) -> Bool {
     members.deviations == deviations
   }
 

@@ -24,7 +24,7 @@ package struct HealingEvent: Hashable, Sendable {
   }
 
   package let at: Instant
-  /// The node for which the loop runs, and the node on which it runs. They differ if that is a supervisor.
+  /// The node for which the loop runs, and the node on which it runs. They differ if a supervisor runs the loop.
   package let node: NodeID
   package let host: NodeID
   /// The incident's number in this loop, which is unique until the host restarts.

@@ -70,7 +70,7 @@ public struct MeshChecker: Checker {
     truths[process].incarnation = max(truths[process].incarnation, program.members.incarnation)
     hear(input, process)
     if program.settings.value.phi != nil { noteHello(input, process, now) }
-    if !program.hasDeviations(views[process].deviations) { compare(program, process, now) }
+    if !program.deviationsEqual(views[process].deviations) { compare(program, process, now) }
     checkDetector(effects, program, process, now)
     take(input, program, process)
     if !effects.items.isEmpty { survey(effects, program, process, now) }
