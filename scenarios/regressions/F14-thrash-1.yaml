@@ -1,6 +1,7 @@
 # F14: A supervisor believes a restarted node that does not know yet that it is out of service.
 #
-# The node crashes while it is quarantined. The supervisor quarantined it a second time.
+# The node crashes while it is quarantined. The supervisor quarantined it a second time. The node crashes twice, because its second status
+# sometimes overtakes the first one, which hides the defect.
 faultline: 1
 name: f14-thrash-1
 seed: 1
@@ -22,6 +23,7 @@ network:
 resources: {memory: 512MiB, idle: 128MiB}
 faults:
   - {at: 20s, for: 48s, link: {from: n6, to: all, latency: {uniform: [100ms, 500ms]}}}
+  - {at: 40s, for: 2s, crash: n6}
   - {at: 55s, for: 2s, crash: n6}
 expect:
   - safety
