@@ -2,9 +2,12 @@
 """Prints the tables of results/mesh.md: results/mesh.py PROGRAM FOLDER [PART ...]. A second call continues the runs in FOLDER."""
 import json
 import shutil
+import signal
 import subprocess
 import sys
 
+# Ctrl-C also reaches the program, which says what it has finished. A traceback would add nothing.
+signal.signal(signal.SIGINT, signal.SIG_DFL)
 parts = ["detectors", "arrangements", "best", "policies"]
 if len(sys.argv) < 3:
     sys.exit(f"error: found {len(sys.argv) - 1} arguments; expected at least two: results/mesh.py PROGRAM FOLDER [PART ...]")

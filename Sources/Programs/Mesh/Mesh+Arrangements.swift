@@ -4,7 +4,7 @@ import Primitives
 
 /// The node's part in an `Arrangement`: its messages to its advisor or supervisor, and its work as one of these for other nodes.
 extension Mesh {
-  // MARK: Who is responsible
+  // MARK: The responsible node
 
   private var region: [NodeID] {
     let size = healing.settings.regionSize
