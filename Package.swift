@@ -125,7 +125,7 @@ let package = Package(
     floor("Scenarios", ["Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"]),
     // Real processes on virtual time
     .target(name: "CVirtualTime"),
-    floor("Processes", ["Primitives", "Node", "Sockets", "CVirtualTime"]),
+    floor("Processes", ["Primitives", "Language", "Node", "Sockets", "CVirtualTime"]),
     // Floor 4: experiments
     .systemLibrary(name: "CMalloc"),
     floor(

@@ -137,16 +137,17 @@ struct OCSPResponse: Sendable {
     }
   }
 
-  /// Whether the CA has signed it, or a responder that the CA has authorized (RFC 6960, 4.2.2.2).
-  func isAuthorized(by issuer: ParsedCertificate, at now: UnixTime) -> Bool {
-    isSigned(by: issuer)
-      || certificates.contains {
-        $0.issuer == issuer.subject && $0.extendedKeyUsage?.contains(.ocspSigning) == true
-          && $0.keyUsage?.digitalSignature != false
-          && $0.validity.brokenRule(at: now) == nil && $0.unknownCriticalExtension == nil
-          && $0.unacceptedKeySize == nil
-          && $0.signed.isSigned(by: issuer.key) && isSigned(by: $0)
-      }
+  /// The CA, if it has signed the response; or else a responder that the CA has authorized (RFC 6960, 4.2.2.2). nil if there
+  /// is none.
+  func signer(for issuer: ParsedCertificate, at now: UnixTime) -> ParsedCertificate? {
+    if isSigned(by: issuer) { return issuer }
+    return certificates.first {
+      $0.issuer == issuer.subject && $0.extendedKeyUsage?.contains(.ocspSigning) == true
+        && $0.keyUsage?.digitalSignature != false
+        && $0.validity.brokenRule(at: now) == nil && $0.unknownCriticalExtension == nil
+        && $0.unacceptedKeySize == nil
+        && $0.signed.isSigned(by: issuer.key) && isSigned(by: $0)
+    }
   }
 
   private func isSigned(by signer: ParsedCertificate) -> Bool {

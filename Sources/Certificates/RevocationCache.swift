@@ -27,13 +27,23 @@ public actor RevocationCache {
   }
 
   /// Asks the responders in turn. If none knows the certificate, it gets the CRLs of all distribution points.
-  func evidence(about certificate: ParsedCertificate, issuer: ParsedCertificate, at now: UnixTime) async
-    -> RevocationEvidence
-  {
+  ///
+  /// - Parameters:
+  ///   - given: what is known already, such as a stapled response whose responder has to be checked.
+  ///   - isResponder: whether the certificate is that of a responder, whose own responders are not checked in turn.
+  func evidence(
+    about certificate: ParsedCertificate, issuer: ParsedCertificate,
+    given: RevocationEvidence = RevocationEvidence(),
+    isResponder: Bool = false, at now: UnixTime
+  ) async -> RevocationEvidence {
     var all = RevocationEvidence()
     for url in certificate.responderURLs {
       all.add(await statement(from: url, isOCSP: true, certificate, issuer, now))
       guard all.status(of: certificate, issuer: issuer, at: now).isUnknown else { return all }
+    }
+    let responders = [given, all].flatMap { $0.respondersToCheck(about: certificate, issuer: issuer, at: now) }
+    for responder in responders.prefix(isResponder ? 0 : Validator.chainLimit) {
+      all.add(await evidence(about: responder, issuer: issuer, isResponder: true, at: now))
     }
     for url in certificate.distributionPoints.flatMap(\.urls) {
       all.add(await statement(from: url, isOCSP: false, certificate, issuer, now))
@@ -60,7 +70,11 @@ public actor RevocationCache {
         new = RevocationEvidence(
           ocsp: [try await fetch(url, OCSPRequest.encode(for: certificate, issuer: issuer, nonce: nonce))],
           nonce: nonce)
-        let isKnown = !new.status(of: certificate, issuer: issuer, at: now).isUnknown
+        // The status of a delegated responder is checked each time that the response is used.
+        let isKnown =
+          !new.status(of: certificate, issuer: issuer, at: now).isUnknown
+          || new.responses.allSatisfy(\.hasNonce)
+            && !new.respondersToCheck(about: certificate, issuer: issuer, at: now).isEmpty
         validity = isKnown ? new.responses.first?.singles(about: certificate, issuer: issuer).first?.validity : nil
       } else {
         new = RevocationEvidence(crls: [try await fetch(url, nil)])
@@ -105,7 +119,9 @@ extension Validator {
       if open.isEmpty {
         return revocation == .hardFail ? try validate(chain, expecting: ids, evidence: evidence, at: now) : found
       }
-      for depth in open { evidence.add(await cache.evidence(about: path[depth], issuer: path[depth + 1], at: now)) }
+      for depth in open {
+        evidence.add(await cache.evidence(about: path[depth], issuer: path[depth + 1], given: evidence, at: now))
+      }
     }
   }
 }

@@ -61,9 +61,24 @@ public struct RevocationEvidence: Sendable {
     of certificate: ParsedCertificate, issuer: ParsedCertificate, above: ArraySlice<ParsedCertificate> = [],
     at now: UnixTime
   ) -> RevocationStatus {
-    let all =
-      ocspStatuses(certificate, issuer, now)
-      + crlStatuses(certificate, [issuer] + above.filter { $0.subject == issuer.subject }, now)
+    let signers = [issuer] + above.filter { $0.subject == issuer.subject }
+    return status(from: ocspStatuses(certificate, signers, now) + crlStatuses(certificate, signers, now))
+  }
+
+  /// The delegated responders that have answered about a certificate, and whose own revocation has to be checked.
+  func respondersToCheck(about certificate: ParsedCertificate, issuer: ParsedCertificate, at now: UnixTime)
+    -> [ParsedCertificate]
+  {
+    responses.filter { !$0.singles(about: certificate, issuer: issuer).isEmpty }
+      .compactMap { $0.signer(for: issuer, at: now) }.filter { Self.needsCheck($0, issuer) }
+  }
+
+  /// RFC 6960, 4.2.2.2.1
+  private static func needsCheck(_ signer: ParsedCertificate, _ issuer: ParsedCertificate) -> Bool {
+    signer !== issuer && signer.certificate.extensions[oid: .ocspNoCheck] == nil
+  }
+
+  private func status(from all: [RevocationStatus]) -> RevocationStatus {
     if let known = all.first(where: { if case .revoked = $0 { true } else { false } })
       ?? all.first(where: { !$0.isUnknown })
     {
@@ -78,18 +93,37 @@ public struct RevocationEvidence: Sendable {
     .unknown(reason: "\(what) is only valid from \(validity.notBefore.text) through \(validity.notAfter.text)")
   }
 
-  private func ocspStatuses(_ certificate: ParsedCertificate, _ issuer: ParsedCertificate, _ now: UnixTime)
-    -> [RevocationStatus]
-  {
-    responses.flatMap { response -> [RevocationStatus] in
+  /// - Parameters:
+  ///   - signers: the issuer, followed by its other keys.
+  ///   - isResponder: whether the certificate is that of a responder. No responder that needs a check itself can vouch for it.
+  private func ocspStatuses(
+    _ certificate: ParsedCertificate, _ signers: [ParsedCertificate], _ now: UnixTime, isResponder: Bool = false
+  ) -> [RevocationStatus] {
+    let issuer = signers[0]
+    return responses.flatMap { response -> [RevocationStatus] in
       let singles = response.singles(about: certificate, issuer: issuer)
-      guard singles.isEmpty || response.isAuthorized(by: issuer, at: now) else {
+      guard !singles.isEmpty else { return [] }
+      guard let signer = response.signer(for: issuer, at: now) else {
         return [.unknown(reason: "an OCSP response is not signed by the issuer or a valid responder")]
+      }
+      var doubt: String?
+      if Self.needsCheck(signer, issuer) {
+        guard !isResponder else { return [] }
+        switch status(
+          from: ocspStatuses(signer, signers, now, isResponder: true) + crlStatuses(signer, signers, now))
+        {
+        case .good: break
+        case .revoked: return [.unknown(reason: "an OCSP response is signed by a responder that is revoked")]
+        case .unknown, .notChecked:
+          doubt =
+            "an OCSP response is signed by a responder that has no id-pkix-ocsp-nocheck, and whose status is unknown"
+        }
       }
       return singles.map { single in
         let isCurrent = single.validity.isCurrentStatement(at: now)
         if let entry = single.revocation, isCurrent || entry.isFinal { return .revoked(.ocsp, at: entry.time) }
         guard isCurrent else { return outdated("an OCSP response", single.validity) }
+        if let doubt { return .unknown(reason: doubt) }
         guard response.hasNonce else {
           return .unknown(reason: "an OCSP response does not have the nonce of its request")
         }
@@ -133,6 +167,18 @@ public struct RevocationEvidence: Sendable {
       if let hold = newest?.entries[certificate.serial], !hold.isRemoval { return [.revoked(.crl, at: hold.time)] }
       if let hold = delta?.entries[certificate.serial] ?? full.entries[certificate.serial], !hold.isRemoval {
         return [.revoked(.crl, at: hold.time)]
+      }
+      // RFC 5280, 6.3.3 (a): the delta CRL may list the certificate. A current one that is no newer has nothing to add.
+      let isAnnounced = !certificate.deltaPoints.isEmpty || !full.deltaPoints.isEmpty
+      let hasDelta =
+        delta != nil
+        || genuine.contains {
+          $0.scope == full.scope && $0.base != nil && $0.number == full.number
+            && $0.validity.isCurrentStatement(at: now)
+        }
+      guard hasDelta || !isAnnounced else {
+        statuses.append(.unknown(reason: "a delta CRL is announced, and no current one is known"))
+        continue
       }
       scopes.append(full.scope)
       (covered, until) = (covered | full.reasons(for: certificate), min(until, validity.notAfter))

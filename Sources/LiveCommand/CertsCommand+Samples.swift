@@ -63,6 +63,9 @@ extension CertsCommand {
         "stale.crl", [issuer.revocationList([:], number: 1, validity: past)], "an outdated CRL of the issuer")
       try write("good.crl", [issuer.revocationList([2: now], number: 2, validity: day)], "svid.pem is not revoked")
       try write(
+        "good-delta.crl", [issuer.revocationList([:], number: 3, validity: day, base: 2)],
+        "nor has it been since good.crl")
+      try write(
         "delta.crl", [issuer.revocationList([1: now], number: 3, validity: day, base: 2)],
         "it has been revoked since good.crl")
       try write(

@@ -16,7 +16,8 @@ package struct Batch: Sendable {
     package var from = NodeID(0)
     package var to = NodeID(0)
     package var lane = Lane.client
-    /// Together, these two grow with each batch of a peer's lane. The receiver refuses a batch in which they do not.
+    /// A number that the sending process has drawn, and one that grows with each batch of its lane. The receiver refuses a batch
+    /// of the same process in which it has not grown.
     package var incarnation: UInt64 = 0
     package var sequence: UInt64 = 0
 

@@ -34,6 +34,9 @@ public struct Progress: Hashable, Sendable {
   public internal(set) var heardAt: Instant
   /// The latest incarnation of the follower that has answered; 0 if none has.
   public private(set) var incarnation: UInt64 = 0
+  /// The leader's round when `match` or `incarnation` last changed. An answer to a later round was sent after the answers
+  /// that they come from, so it is right if it contradicts them.
+  var learnedInRound: UInt64 = 0
   /// What the follower has lost, as of its last answer.
   public private(set) var lost = DataLoss.nothing
 
@@ -120,9 +123,17 @@ public struct Progress: Hashable, Sendable {
   /// The follower does not have the entry `previous`; `retry` is the leader's next guess for `next`. A stale rejection,
   /// of another probe or of an entry that is known to match, changes nothing.
   ///
+  /// If the follower lacks an entry in a later `round` than the one in which it had acknowledged it, its disk has lost the
+  /// entry. None of its acknowledgments counts any more, and it is sent the entries again.
+  ///
   /// Returns whether `next` has changed.
-  public mutating func reject(previous: LogIndex, retry: LogIndex) -> Bool {
+  public mutating func reject(previous: LogIndex, retry: LogIndex, round: UInt64 = 0) -> Bool {
     if mode == .snapshot { return false }
+    if round > learnedInRound, previous > 0, previous <= match {
+      match = 0
+      probe(from: max(1, min(retry, previous)))
+      return true
+    }
     guard previous > match, previous < next, mode == .replicate || previous == next - 1 else { return false }
     probe(from: max(match + 1, min(retry, previous)))
     return true
@@ -134,13 +145,16 @@ public struct Progress: Hashable, Sendable {
 
   /// Records the incarnation that answers. Returns false if the answer comes from an earlier incarnation. If the
   /// follower has restarted and lost entries, earlier acknowledgements no longer hold.
-  mutating func accepts(_ stamp: Stamp) -> Bool {
-    guard stamp.incarnation >= incarnation else { return false }
-    if stamp.incarnation > incarnation, stamp.lost != .nothing {
+  ///
+  /// A follower that was restored from a backup counts its incarnations from a lower number again.
+  mutating func accepts(_ stamp: Stamp, in round: UInt64) -> Bool {
+    guard stamp.incarnation >= incarnation || stamp.round > learnedInRound else { return false }
+    if stamp.incarnation != incarnation, stamp.lost != .nothing {
       match = 0
       // A follower in snapshot mode still needs the snapshot.
       if mode != .snapshot { probe(from: next) }
     }
+    if stamp.incarnation != incarnation { learnedInRound = round }
     incarnation = stamp.incarnation
     lost = stamp.lost
     return true

@@ -81,7 +81,10 @@ extension Raft {
       let isNew = progress[peer].acknowledge(upTo: index, bytes: bytes, base: log.base)
       progress[peer].answered(round: reply.round)
       if !transfers.isEmpty, progress[peer].mode != .snapshot { transfers.removeAll { $0.peer == peer } }
-      if isNew { advanceCommit(to: index, &actions) }
+      if isNew {
+        progress[peer].learnedInRound = reads.round
+        advanceCommit(to: index, &actions)
+      }
       if isChanging || leadershipTransfer != nil {
         let member = members[peer]
         continueLeadershipTransfer(&actions)
@@ -97,7 +100,8 @@ extension Raft {
       // differ after its last one.
       guard previous <= log.lastIndex else { return }
       let shared = conflictTerm == 0 ? nil : log.lastIndex(ofTerm: conflictTerm, notAfter: previous)
-      guard progress[peer].reject(previous: previous, retry: shared.map { $0 + 1 } ?? conflictIndex) else { return }
+      let retry = shared.map { $0 + 1 } ?? conflictIndex
+      guard progress[peer].reject(previous: previous, retry: retry, round: reply.round) else { return }
     case .stale:
       return
     }
@@ -110,8 +114,8 @@ extension Raft {
   ) -> Bool {
     // No follower answers a round that has not begun. Such a message was corrupted in transit.
     let known = progress[peer].incarnation
-    guard stamp.round <= reads.round, progress[peer].accepts(stamp) else { return false }
-    if stamp.incarnation > known, stamp.lost != .nothing, let place = transfer(to: peer) {
+    guard stamp.round <= reads.round, progress[peer].accepts(stamp, in: reads.round) else { return false }
+    if stamp.incarnation != known, stamp.lost != .nothing, let place = transfer(to: peer) {
       transfers[place].restart()
     }
     guard stamp.lost != .vote else { return true }

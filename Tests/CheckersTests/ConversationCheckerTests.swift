@@ -57,6 +57,26 @@ struct ConversationCheckerTests {
     #expect(stage.fired == [])
   }
 
+  @Test(
+    "A leader that keeps asking a restarted follower for an entry that its disk has lost violates follower-catches-up",
+    arguments: [false, true])
+  func lostTail(_ goesBack: Bool) {
+    var stage = Self.leading()
+    stage.acknowledge(6, to: 0, from: 1, term: 2)
+    for round in 1...UInt64(12) {
+      let previous: LogIndex = goesBack && round > 1 ? 4 : 6
+      let result: AppendReply.Result =
+        previous > 4 ? .rejected(previous: previous, conflictTerm: 0, conflictIndex: 5) : .matched(previous)
+      let next = AppendEntries(
+        term: 2, previousIndex: goesBack ? 4 : 6, previousTerm: 1, commit: 0, round: round, entries: [])
+      stage.hear(0, .appendReply(AppendReply(term: 2, round: round + 1, incarnation: 2, result: result)), from: 1) {
+        silenced(&$0)
+        Self.saying(.appendEntries(next), to: 1)(&$0)
+      }
+    }
+    #expect(stage.fired == (goesBack ? [] : ["follower-catches-up"]))
+  }
+
   @Test("Probing at a higher index after a rejection violates search-descends", arguments: [3, 4])
   func lookingUp(_ previous: LogIndex) {
     var stage = Self.leading()

@@ -6,7 +6,8 @@ struct OtherCommandTests {
   @Test("Every scenario is valid and unchanged after being written and read again")
   func validate() throws {
     let subjects = [
-      "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "identity", "field", "field/failing",
+      "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "hunt-identity", "identity", "field",
+      "field/failing",
     ]
     let folders = subjects.map { "\(Tool.root)/scenarios/\($0)" }
     let answer = try Tool.run(["validate"] + folders)

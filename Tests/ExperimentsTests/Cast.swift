@@ -12,7 +12,7 @@ enum Shelf {
     .deletingLastPathComponent().path
 
   static let paths: [String] = [
-    "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "field", "identity",
+    "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "hunt-identity", "field", "identity",
   ]
   .flatMap {
     folder in

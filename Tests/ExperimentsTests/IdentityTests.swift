@@ -51,7 +51,24 @@ struct AuthenticatedLinkTests {
     #expect(result.verdict == .violation)
     #expect(
       result.violations.first?.invariant
-        == (rule == .revoked || rule == .revocationUnknown ? nil : "authenticated-messages"))
+        == (rule == .revoked || rule == .revocationUnknown ? "withdrawn-trust-ends" : "authenticated-messages"))
+  }
+
+  @Test(
+    "The general hunts find a verifier that goes on trusting a retired root, a revoked SVID or an outdated statement",
+    arguments: [
+      (Refusal.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"), (.revoked, "ocsp"),
+      (.revocationUnknown, "crl"), (.revocationUnknown, "stapled"),
+    ])
+  func withdrawn(rule: Refusal.Rule, hunt: String) throws {
+    var scenario = try Shelf.read("hunt-identity/\(hunt).yaml")
+    scenario.identity = .init(
+      Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
+    #expect(
+      try (1...40).contains { seed in
+        try Run(scenario, seed: seed, telemetry: .off).perform().violations.first?.invariant
+          == "withdrawn-trust-ends"
+      })
   }
 
   @Test(

@@ -113,7 +113,7 @@ def spiffe():
 
 def crl():
     urls, flags = [f"http://{host}.invalid/crl" for host in "abc"], x509.ReasonFlags
-    parties = leaf, issuer, root = family(leaf={"other": points(*urls), "deltas": points(urls[0], kind=x509.FreshestCRL)})
+    parties = leaf, issuer, root = family(leaf={"other": points(*urls)})
     reasons = [each for each in flags if each not in (flags.unspecified, flags.remove_from_crl)]
     scopes = {"all": ([], True), "leaves": ([scope(leaves=True)], True), "authorities": ([scope(authorities=True)], False),
               "other-point": ([scope("http://d.invalid/crl")], False), "critical": ([unknown(True)], False)}
@@ -123,7 +123,7 @@ def crl():
         expected = "revoked" if applies and lists else "ok" if applies and time == "current" else "revocation_unknown"
         crls = [issuer.crl(leaf if lists else root, during=times[time], more=more)]
         yield f"{name}-{time}-{'listed' if lists else 'unlisted'}", expected, question(parties, crls=crls)
-    held, removed = issuer.crl(leaf, reason=flags.certificate_hold), issuer.crl(leaf, reason=flags.remove_from_crl, number=3, base=1)
+    held = issuer.crl(leaf, reason=flags.certificate_hold)
     halves = [issuer.crl(more=[scope(reasons=part)]) for part in (reasons[:3], reasons[3:])]
     for name, expected, crls in [(each.name, "revoked", [issuer.crl(leaf, reason=each)]) for each in reasons] + [
         ("none", "revocation_unknown", []), ("of-the-root", "revocation_unknown", [root.crl(leaf)]),
@@ -132,6 +132,16 @@ def crl():
         ("listed-by-second-of-two", "revoked", [issuer.crl(more=[scope(urls[0])]), issuer.crl(leaf, more=[scope(urls[1])])]),
         ("newer-lists", "revoked", [issuer.crl(), issuer.crl(leaf, number=2, during=(-60, DAY))]),
         ("newer-ends-hold", "ok", [held, issuer.crl(number=2, during=(-60, DAY))]), ("a-minute-early", "ok", [issuer.crl(during=(60, DAY))]),
+    ]:
+        yield name, expected, question(parties, crls=crls)
+    for expected, crls in [("ok", [root.crl()]), ("revoked", [root.crl(issuer)]), ("revocation_unknown", [])]:
+        yield f"issuer-{expected}", expected, question(parties, crls=crls + [issuer.crl()], leaf_only=False)
+
+    parties = leaf, issuer, root = family(leaf={"other": points(*urls), "deltas": points(urls[0], kind=x509.FreshestCRL)})
+    held, removed = issuer.crl(leaf, reason=flags.certificate_hold), issuer.crl(leaf, reason=flags.remove_from_crl, number=3, base=1)
+    for name, expected, crls in [
+        ("delta-missing", "revocation_unknown", [issuer.crl()]), ("delta-of-the-same-time", "ok", [issuer.crl(number=2), issuer.crl(number=2, base=1)]),
+        ("delta-outdated", "revocation_unknown", [issuer.crl(), issuer.crl(number=2, base=1, during=PAST)]),
         ("delta-lists", "revoked", [issuer.crl(), issuer.crl(leaf, number=2, base=1)]), ("delta-ends-hold", "ok", [held, removed]),
         ("delta-alone", "revocation_unknown", [issuer.crl(number=2, base=1)]),
         ("delta-of-later-base", "revoked", [held, issuer.crl(leaf, reason=flags.remove_from_crl, number=3, base=2)]),
@@ -140,8 +150,6 @@ def crl():
         ("delta-renews", "ok", [issuer.crl(during=PAST), issuer.crl(number=2, base=1)]),
     ]:
         yield name, expected, question(parties, crls=crls)
-    for expected, crls in [("ok", [root.crl()]), ("revoked", [root.crl(issuer)]), ("revocation_unknown", [])]:
-        yield f"issuer-{expected}", expected, question(parties, crls=crls + [issuer.crl()], leaf_only=False)
     parties = family(issuer={"usage": (usage("key_cert_sign"), True)})
     yield "issuer-may-not-sign", "revocation_unknown", question(parties, crls=[parties[1].crl()])
 
@@ -149,8 +157,8 @@ def crl():
 def responses():
     parties = leaf, issuer, root = family()
 
-    def delegate(of, oid=Usage.OCSP_SIGNING, **more):
-        return Party("responder", of, ca=False, other=oid and purposes(oid), **more)
+    def delegate(of, oid=Usage.OCSP_SIGNING, nocheck=(x509.OCSPNoCheck(), False), **more):
+        return Party("responder", of, ca=False, other=oid and purposes(oid), nocheck=nocheck, **more)
 
     signers = {
         "issuer": issuer, "delegate": delegate(issuer), "expired-delegate": delegate(issuer, during=PAST), "root": root, "leaf": leaf,
@@ -169,6 +177,7 @@ def responses():
         ("delegate-missing", False, signers["delegate"].response(leaf, attach=False)), ("bit-flipped", False, good[:-1] + bytes([good[-1] ^ 1])),
         ("truncated", False, good[:-9]), ("other-serial", False, issuer.response(signers["server"])),
         ("no-next-update", True, issuer.response(leaf, during=(-60, None))), ("no-next-update-old", False, issuer.response(leaf, during=(-DAY, None))),
+        ("unchecked-delegate", False, delegate(issuer, nocheck=None).response(leaf)),
         ("unknown-critical", False, issuer.response(leaf, more=[unknown(True)])),
     ] + [(each.name, False, ocsp.OCSPResponseBuilder.build_unsuccessful(each).public_bytes(DER)) for each in list(ocsp.OCSPResponseStatus)[1:]]:
         yield name, "ok" if accepted else "revocation_unknown", question(parties, ocsp=[response]), leaf.request()

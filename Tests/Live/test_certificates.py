@@ -78,7 +78,7 @@ def test_openssl_agrees_about_what_the_authority_makes(tmp_path, monkeypatch):
 
     for chain, crls, word in [
         ("svid.pem", [], "OK"), ("rollover.pem", [], "OK"), ("expired.pem", [], "has expired"), ("foreign.pem", [], "unable to get"),
-        ("svid.pem", ["good.crl"], "OK"), ("svid.pem", ["stale.crl"], "CRL has expired"), ("svid.pem", ["revoked.crl"], "certificate revoked"),
+        ("svid.pem", ["good.crl", "good-delta.crl"], "OK"), ("svid.pem", ["stale.crl"], "CRL has expired"), ("svid.pem", ["revoked.crl"], "certificate revoked"),
         ("svid.pem", ["good.crl", "delta.crl"], "certificate revoked"),
     ]:
         crls = crls and crls + ["root.crl"]
@@ -135,6 +135,27 @@ def test_each_distribution_point_and_the_delta_are_fetched(web):
         "/delta": [issuer.crl(number=2, base=1, during=(0, 10), more=second), issuer.crl(leaf, number=3, base=1, during=(10, 20), more=second)]}
     assert web.at(0, 5, 11, revocation="soft-fail") == ["ok", "ok", "revoked"]
     assert [path for path in web.asked if path != "/ocsp"] == ["/a", "/b", "/delta", "/delta"]
+
+
+def test_hard_fail_needs_the_delta_that_is_announced(web):
+    issuer = web.parties[1]
+    full = issuer.crl(more=[points(web.url + "/delta", kind=x509.FreshestCRL)])
+    web.answers = {"/a": [full], "/delta": [None, issuer.crl(number=2, base=1)]}
+    assert web.at(0, 1) == ["revocation_unknown", "ok"]
+
+
+def test_hard_fail_needs_the_status_of_a_responder_without_nocheck(web):
+    leaf, issuer, _ = web.parties
+    signing = (x509.ExtendedKeyUsage([x509.ExtendedKeyUsageOID.OCSP_SIGNING]), False)
+    responder = Party("responder", issuer, ca=False, other=signing, points=points(web.url + "/responder"))
+    exempt = Party("responder", issuer, ca=False, other=signing, nocheck=(x509.OCSPNoCheck(), False))
+    assert web.at(0, ocsp=[exempt.response(leaf)]) == ["ok"]
+    own = [scope(web.url + "/responder")]
+    for crl, outcome in [(None, "revocation_unknown"), (issuer.crl(more=own), "ok"), (issuer.crl(responder, more=own), "revocation_unknown")]:
+        web.answers = {"/responder": [crl]}
+        assert web.at(0, ocsp=[responder.response(leaf), responder.response(responder)]) == [outcome]
+    web.answers = {"/a": [issuer.crl(leaf, responder)]}
+    assert web.at(0, ocsp=[responder.response(leaf)]) == ["revoked"]
 
 
 def test_nothing_is_fetched_for_a_stranger_or_with_a_good_staple(web):

@@ -51,6 +51,15 @@ def test_a_repeated_write_of_a_session_is_applied_once_even_by_another_leader(cl
     assert refusal(cluster.call, "Put", key=b"a", session={"id": write["session"]["id"]}) == "invalid_argument"
 
 
+def test_a_request_number_that_is_used_for_another_request_is_a_conflict(cluster):
+    session = {"id": cluster.call("OpenSession").id, "request": 1}
+    index = cluster.call("Put", key=b"first", value=b"1", session=session).index
+    assert refusal(cluster.call, "CompareAndSet", key=b"second", expected=b"7", value=b"2", session=session) == "conflict"
+    assert refusal(cluster.call, "Put", key=b"first", value=b"2", session=session) == "conflict"
+    assert cluster.call("Put", key=b"first", value=b"1", session=session).index == index
+    assert not cluster.call("Get", key=b"second").HasField("value")
+
+
 def test_a_follower_redirects_writes_and_serves_weaker_reads(cluster):
     follower = cluster.followers()[0]
     with pytest.raises(Refusal) as caught:

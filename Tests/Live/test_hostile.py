@@ -196,6 +196,43 @@ def test_a_node_whose_disk_is_full_exits_and_keeps_what_it_has_acknowledged(make
     assert [pair.key for pair in cluster.start().call("Scan").pairs] == [b"kept"]
 
 
+def test_a_follower_that_lost_the_end_of_its_log_gets_it_again_from_the_same_leader(make):
+    cluster = make().start()
+    leader, (damaged, other) = cluster.leader(), cluster.followers()
+    index = cluster.call("Put", key=b"a", value=b"1").index
+    cluster.call("Get", damaged, key=b"a", consistency="SESSION", min_index=index)
+    time.sleep(0.5)
+    cluster.stop(damaged)
+    segment = max((cluster.folder / f"n{damaged}/files").glob("*.wal"))
+    os.truncate(segment, segment.stat().st_size - 5)
+    cluster.start(damaged)
+    eventually(lambda: cluster.http(damaged, "/readyz").status_code == 200)
+    assert cluster.call("Status", damaged).applied >= index
+    cluster.stop(other)
+    assert cluster.call("Put", leader, key=b"a", value=b"2").index == index + 1
+
+
+@pytest.mark.parametrize("restarts", [1, 2])
+def test_a_follower_that_is_restored_from_a_backup_catches_up_under_the_same_leader(make, restarts):
+    cluster = make().start()
+    leader, (restored, other) = cluster.leader(), cluster.followers()
+    data, backup = cluster.folder / f"n{restored}", cluster.folder / "backup"
+    cluster.stop(restored)
+    shutil.copytree(data, backup)
+    for _ in range(restarts):
+        cluster.start(restored)
+        index = cluster.call("Put", key=b"a", value=b"1").index
+        cluster.call("Get", restored, key=b"a", consistency="SESSION", min_index=index)
+        time.sleep(0.5)
+        cluster.stop(restored)
+    shutil.rmtree(data)
+    shutil.copytree(backup, data)
+    cluster.start(restored)
+    eventually(lambda: cluster.call("Status", restored).applied >= index)
+    cluster.stop(other)
+    assert cluster.call("Put", leader, key=b"a", value=b"2").index == index + 1
+
+
 def test_a_damaged_log_is_repaired_by_the_leader(make):
     cluster, value = make().start(), os.urandom(100)
     index = cluster.call("Put", key=b"a", value=value).index

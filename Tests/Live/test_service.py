@@ -1,5 +1,6 @@
 """`faultline-live serve`, by its API and in Chromium."""
 
+import json
 import os
 import secrets
 import subprocess
@@ -8,6 +9,7 @@ import httpx
 import pytest
 from conftest import ROOT, background, command, eventually, free_port
 from playwright.sync_api import expect, sync_playwright
+from ruamel.yaml import YAML
 
 SMALL = "{faultline: 1, name: small, duration: 5s, cluster: {nodes: 1, program: raft-kv}, workload: {clients: 1, rate: 10/s, mix: {put: 100%}}, expect: [safety]}"
 ENDLESS = {"scenario": SMALL, "kind": "sweep", "seeds": "1..5000000"}
@@ -64,6 +66,32 @@ def test_a_job_cannot_use_the_machine_or_run_without_end(service, tmp_path):
     assert command("serve", "--listen", "0.0.0.0:1").returncode == 64
 
 
+def test_no_text_of_a_submission_is_served_as_a_page(service):
+    service.start()
+    service.post("/jobs", json={"scenario": "# <script>document.title = 'ran'</script>\n" + SMALL})
+    page = eventually(lambda: service.job(1).get("page"))
+    for path in ("scenario.yaml%00.html", "scenario.yaml%00/report.html", "scenario.yaml%0a.html"):
+        assert service.get(f"/files/1/{path}").status_code == 400
+    assert service.get("/files/1/scenario.yam%6c").headers["content-type"].startswith("text/plain")
+    for path in ("/", "/jobs", "/jobs/9", "/nothing", "/files/1/scenario.yaml", page):
+        headers = service.get(path).headers
+        assert headers["x-content-type-options"] == "nosniff" and headers["x-frame-options"] == "DENY"
+        assert headers["content-security-policy"].startswith("default-src 'none'")
+
+
+def test_a_submission_that_takes_long_to_check_blocks_nobody(service):
+    service.start()
+    times = [f"{number}ms" for number in range(1, 11)]
+    heavy = YAML(typ="safe").load(SMALL) | {
+        "cluster": {"nodes": 200}, "faults": [{"at": "1s", "for": "1s", "crash": "all"}] * 900,
+        "sweep": {"vary": dict.fromkeys(["network.latency", "cluster.restart_after", "disks.sync"], times)}}
+    with pytest.raises(httpx.ReadTimeout):
+        service.post("/jobs", json={"scenario": json.dumps(heavy)}, timeout=1)
+    # The later submission overtakes the heavy one.
+    assert service.post("/jobs", json={"scenario": SMALL}).json()["id"] == 1
+    assert [job["name"] for job in service.get("/jobs").json()] == ["small"]
+
+
 def test_the_page(service):
     service.start()
     expect.set_options(timeout=120_000)
@@ -85,7 +113,7 @@ def test_the_page(service):
         submit(example.replace("within: 2s", "within: 1ms"))
         expect(page.locator("#job-2")).to_contain_text("✗ violation")
         submit(example.replace("10s", "60s"), "live")
-        page.wait_for_function("document.querySelector('#job-3 progress')?.value > 3")
+        eventually(lambda: page.locator("#job-3 progress").evaluate("bar => bar.value") > 3)
         if folder := os.environ.get("SHOTS"):
             page.screenshot(path=f"{folder}/service.png")
         page.get_by_role("button", name="Cancel").click()

@@ -1,14 +1,19 @@
 """The embedded server with the Python client `spiffe`, OpenSSL and grpcio, and live nodes that use its SVIDs."""
 
+import contextlib
 import datetime
+import http.client
 import json
 import os
 import pathlib
 import re
 import shutil
 import socket
+import socketserver
+import ssl
 import subprocess
 import tempfile
+import threading
 import time
 
 import grpc
@@ -204,36 +209,116 @@ def test_federation(serve):
     assert server("federation", "list") == []
 
 
-def test_live_nodes_rotate_without_losing_a_connection(serve, make, transport):
-    server, cluster, prefix = serve("--svid-ttl", "10s"), make(transport), "spiffe://example.org/kv"
+KV = "spiffe://example.org/kv"
+
+
+def start_with_svids(server, cluster):
     for name in ["n1", "n2", "n3", "client"]:
-        server("entry", "create", f"{prefix}/{name}", *["--dns", name] * (transport != "grpc"))
+        server("entry", "create", f"{KV}/{name}", "--dns", name)
         file = cluster.folder / f"{name}.yaml"
         file.write_text(re.sub(r"^tls:.*\n( .*\n)*", "", file.read_text(), flags=re.MULTILINE))
-        cluster.configure(name, spiffe={"endpoint": server.socket, "nodes": prefix, "id": f"{prefix}/client"}, clients=[f"{prefix}/client"])
+        cluster.configure(name, spiffe={"endpoint": server.socket, "nodes": KV, "id": f"{KV}/client"}, clients=[f"{KV}/client"])
     for node in (3, 2, 1):
         cluster.processes[node] = background("node", "--config", cluster.folder / f"n{node}.yaml", log=cluster.folder / f"n{node}.log")
-
-    def connections():
-        """The established connections of the nodes to each other."""
-        rows = [line.split() for line in open("/proc/net/tcp")][1:]
-        return {(row[1], row[2]) for row in rows if row[3] == "01" and int(row[2][-4:], 16) - cluster.port in (0, 1, 2, 100, 101, 102)}
-
     eventually(lambda: cluster.kv("put", "a", "1").returncode == 0 and cluster.kv("status").stdout.count("follower") == 2)
-    time.sleep(2)
-    before = connections()
+
+
+def tls_as(server, name, folder, side=ssl.PROTOCOL_TLS_CLIENT):
+    server("fetch", "--id", name, "--write", folder)
+    context = ssl.SSLContext(side)
+    context.check_hostname = False
+    context.load_verify_locations(folder / "bundle.pem")
+    context.load_cert_chain(folder / "svid.pem", folder / "svid.key")
+    return context
+
+
+def put(connection):
+    """Returns the status and the location of a write on this very connection; None if it is closed."""
+    try:
+        connection.request("POST", "/v1/put", '{"key": "YQ=="}')
+        response = connection.getresponse()
+        response.read()
+        return response.status, response.getheader("location")
+    except (OSError, http.client.HTTPException):
+        return None
+
+
+def connect(cluster, node, context):
+    connection = http.client.HTTPSConnection("127.0.0.1", cluster.port + 99 + node, context=context, timeout=30)
+    connection.connect()
+    connection.auto_open = False
+    return connection
+
+
+def test_a_revocation_ends_the_connections_of_clients_and_nodes(serve, make, transport, tmp_path):
+    server, cluster = serve(), make(transport)
+    start_with_svids(server, cluster)
+    context = tls_as(server, f"{KV}/client", tmp_path / "client")
+    answers = {node: put(connect(cluster, node, context)) for node in (1, 2, 3)}
+    leader, revoked, other = sorted(answers, key=lambda node: answers[node][0])
+    assert answers[other][1].startswith("https://")
+
+    server("entry", "delete", f"{KV}/n{revoked}")
+    eventually(lambda: "revoked" in cluster.log(leader))
+    connection = connect(cluster, leader, context)
+    assert put(connection)[0] == 200
+    cluster.stop(other)
+    assert put(connection)[0] != 200, "the revoked node is no second vote"
+
+    connection = connect(cluster, leader, context)
+    server("entry", "delete", f"{KV}/client")
+    eventually(lambda: put(connection) is None)
+
+
+@pytest.mark.parametrize("holder", ["kv/n1", "web"])
+def test_a_client_sends_nothing_to_a_server_that_is_revoked_or_has_another_id(serve, make, transport, holder, tmp_path):
+    server, cluster = serve(), make(transport, nodes=1)
+    server("entry", "create", f"spiffe://example.org/{holder}", "--dns", "n1")
+    server("entry", "create", f"{KV}/client")
+    context = tls_as(server, f"spiffe://example.org/{holder}", tmp_path / "holder", ssl.PROTOCOL_TLS_SERVER)
+    context.set_alpn_protocols(["http/1.1" if transport == "http1" else "h2"])
+    if holder == "kv/n1":
+        server("entry", "delete", f"{KV}/n1")
+    file = cluster.folder / "client.yaml"
+    file.write_text(re.sub(r"^tls:.*\n( .*\n)*", "", file.read_text(), flags=re.MULTILINE))
+    cluster.configure("client", spiffe={"endpoint": server.socket, "nodes": KV, "id": f"{KV}/client"})
+    received = []
+
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self):
+            received.append(b"")
+            self.request.settimeout(1)
+            with contextlib.suppress(OSError), context.wrap_socket(self.request, server_side=True) as connection:
+                # The settings with which a server begins HTTP/2.
+                connection.sendall(b"\0\0\0\4\0\0\0\0\0" * (transport != "http1"))
+                while data := connection.recv(4096):
+                    received.append(data)
+
+    port = cluster.port + (0 if transport == "grpc" else 100)
+    with socketserver.TCPServer(("127.0.0.1", port), Handler) as impostor:
+        threading.Thread(target=impostor.serve_forever).start()
+        done = cluster.kv("put", "k", "v", timeout="3s")
+        impostor.shutdown()
+    # The preface and the settings of HTTP/2 have fewer bytes than any request.
+    assert done.returncode != 0 and received and max(map(len, received)) < 80 and b"POST" not in b"".join(received)
+    assert "revoked" in done.stderr or "unexpected_id" in done.stderr
+
+
+def test_live_nodes_follow_the_rotation_of_svids_and_end_connections_with_expired_ones(serve, make, transport, tmp_path):
+    server, cluster, prefix = serve("--svid-ttl", "10s"), make(transport), KV
+    start_with_svids(server, cluster)
+    old = connect(cluster, 1, tls_as(server, f"{KV}/client", tmp_path / "client"))
+    assert put(old)
     server.kill()
     server.start()
     time.sleep(12)
     assert cluster.kv("put", "a", "2").returncode == 0
-    assert len(before) >= 4 and before <= connections() and cluster.log(1).count("credentials_reloaded") > 2
+    assert put(old) is None and cluster.log(1).count("credentials_reloaded") > 2
+    assert all(cluster.log(node).count("role=leader") <= 1 for node in (1, 2, 3))
 
     server("entry", "create", API)
     cluster.configure("client", spiffe={"endpoint": server.socket, "nodes": prefix, "id": API})
     assert cluster.kv("get", "a", timeout="5s").returncode == 77
-    if transport == "grpc":
-        cluster.configure("client", spiffe={"endpoint": server.socket, "nodes": prefix + "2", "id": f"{prefix}/client"})
-        assert "has another ID" in cluster.kv("get", "a", timeout="3s").stderr
 
 
 @pytest.mark.parametrize("scenario", sorted(file.stem for file in (ROOT / "scenarios/identity").glob("*.yaml")))

@@ -173,12 +173,12 @@ struct StoreSnapshotTests {
     #expect(content.starts(with: Array("FLKV".utf8) + [1, 0, 0, 0]) && snapshot.lastIndex == 3)
     let text = content.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     let frame =
-      "464c4b56" + "01000000" + "6700000000000000" + "6700000000000000" + "e8b88372" + "a2f41a67"
+      "464c4b56" + "01000000" + "6700000000000000" + "6700000000000000" + "b2b98868" + "e251fedc"
     // Format and checksum; one session with its one result; one value.
-    let head = "01000000" + "db604cd156a1b144"
+    let head = "01000000" + "c345de23559d8d7c"
     let session =
       "01000000" + "0200000000000000" + "0000050000000000" + "0300000000000000" + "0100000000000000" + "01000000"
-      + "0100000000000000" + "7e1282a45013a16d" + "01" + "0300000000000000"
+      + "0100000000000000" + "66f713f74e0f7da5" + "01" + "0300000000000000"
     let value = "0100000000000000" + "80565b875396529d" + "01000000" + "6b" + "01000000" + "76"
     #expect(text == frame + head + session + value)
   }

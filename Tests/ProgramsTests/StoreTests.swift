@@ -101,6 +101,18 @@ struct StoreTests {
     #expect(server.fingerprint == fingerprint)
   }
 
+  @Test("A request number that is used for another operation is a conflict, and nothing is written")
+  func reusedNumber() {
+    var server = LoneServer()
+    let other = KVKey(number: 2)
+    server.ask(.put(Self.key, [1]), as: 1)
+    #expect(server.ask(.compareAndSet(other, expected: nil, new: [2]), as: 1) == .conflict)
+    #expect(server.ask(.put(Self.key, [2]), as: 1) == .conflict)
+    #expect(server.result(.put(Self.key, [1]), as: 1) == .done)
+    #expect(server.result(.get(other, .log), as: 2) == .value(nil))
+    #expect(server.result(.get(Self.key, .log), as: 3) == .value([1]))
+  }
+
   @Test("A late copy of a request that its client has finished is not applied")
   func closed() {
     var server = LoneServer()

@@ -97,7 +97,8 @@ struct WireVersionTests {
       #expect(bytes.count == each.wireSize)
       #expect(CodecTests.digest(try CodecTests.decoded(bytes, as: KVMessage.self)) == CodecTests.digest(each))
     }
-    guard case .raft(.appendReply(let reply), _) = old else { return }
+    let found: AppendReply? = if case .raft(.appendReply(let reply), _) = old { reply } else { nil }
+    let reply = try #require(found)
     #expect(reply.result == .rejected(previous: 9, conflictTerm: 0, conflictIndex: 9))
     #expect(reply.round == 7 && reply.incarnation == 2)
   }
@@ -139,7 +140,8 @@ struct WireVersionTests {
   func announced() throws {
     var bytes = CodecTests.encoded(KVMessage.raft(.voteReply(VoteReply(term: 1, granted: true))))
     bytes[2] = 200
-    guard case .raft(_, let header) = try CodecTests.decoded(bytes, as: KVMessage.self) else { return }
+    let message = try CodecTests.decoded(bytes, as: KVMessage.self)
+    let header = if case .raft(_, let header) = message { Optional(header) } else { nil as WireHeader? }
     #expect(header == Self.header(4, 200))
   }
 

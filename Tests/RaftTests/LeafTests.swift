@@ -206,6 +206,13 @@ struct LeafTests {
     #expect(progress.reject(previous: 2, retry: 1) == false && progress.next == 3)
   }
 
+  @Test("A rejection of an acknowledged entry counts only if it answers a later round")
+  func lostTail() {
+    var progress = Progress(next: 6, match: 5)
+    #expect(progress.reject(previous: 5, retry: 3, round: 0) == false && progress.match == 5)
+    #expect(progress.reject(previous: 5, retry: 3, round: 1) && progress.match == 0 && progress.next == 3)
+  }
+
   @Test("A probe without an answer for two full rounds is considered lost")
   func lostEntries() {
     var progress = Progress(next: 1)

@@ -33,6 +33,7 @@ expect:
   - converges: {within: 30s}
   - recovers: {within: 10s}
   - {measure: incidents_open, at_most: 0}
+  - {measure: lessons_missing, at_most: 0}
   # The same node may be struck again within a minute, and is healed again then. A loop that repeats itself does so more often.
   - {measure: thrash, at_most: 12}
   - {measure: availability, at_least: 50%}

@@ -49,5 +49,11 @@ faults:
 expect:
   - safety
   - linearizable
+  - read_your_writes
+  - monotonic_reads
+  - monotonic_writes
+  - committed_reads
+  - {measure: lost_writes, at_most: 0}
   - recovers: {within: 2s}
+  - converges: {within: 3s}
   - {measure: operations_ok, at_least: 500}

@@ -54,5 +54,9 @@ expect:
   - linearizable
   - read_your_writes
   - monotonic_reads
+  - monotonic_writes
+  - committed_reads
+  - {measure: lost_writes, at_most: 0}
   - recovers: {within: 10s}
+  - converges: {within: 8s}
   - {measure: operations_ok, at_least: 300}

@@ -56,5 +56,9 @@ expect:
   - linearizable
   - read_your_writes
   - monotonic_reads
+  - monotonic_writes
+  - committed_reads
+  - {measure: lost_writes, at_most: 0}
   - recovers: {within: 3s}
+  - converges: {within: 5s}
   - {measure: operations_ok, at_least: 300}

@@ -30,6 +30,11 @@ faults:
 expect:
   - safety
   - linearizable
+  - read_your_writes
+  - monotonic_reads
+  - monotonic_writes
+  - committed_reads
+  - {measure: lost_writes, at_most: 0}
   - recovers: {within: 500ms}
   - converges: {within: 2s}
   - {measure: leadership_transfers, at_least: 5}

@@ -57,6 +57,11 @@ faults:
 expect:
   - safety
   - linearizable
+  - read_your_writes
+  - monotonic_reads
+  - monotonic_writes
+  - committed_reads
+  - {measure: lost_writes, at_most: 0}
   - recovers: {within: 5s}
   - converges: {within: 8s}
   - {measure: membership_changes_open, at_most: 0}

@@ -43,5 +43,11 @@ faults:
 expect:
   - safety
   - linearizable
+  - read_your_writes
+  - monotonic_reads
+  - monotonic_writes
+  - committed_reads
+  - {measure: lost_writes, at_most: 0}
   - recovers: {within: 1500ms}
+  - converges: {within: 3s}
   - {measure: unavailability, at_most: 2500ms}

@@ -93,6 +93,7 @@ public final class LiveClient: Sendable {
       while true {
         try await Task.sleep(for: .seconds(1))
         _ = try? credentials.reload()
+        _ = await credentials.closeDistrustedConnections()
       }
     }
   }

@@ -2,6 +2,7 @@
 import Crypto
 import Foundation
 import GRPCNIOTransportHTTP2Posix
+import NIOCore
 import NIOSSL
 import Synchronization
 import X509
@@ -36,6 +37,8 @@ final class Credentials: Sendable {
   private let access: ClusterAccess
   private let workload: WorkloadIdentity?
   private let current = Mutex<(tls: TLS?, token: Token?)>((nil, nil))
+  /// The open connections with TLS. `server` is the name of the node at the other end, if this process has opened it.
+  private let connections = Mutex<[ObjectIdentifier: (channel: any Channel, server: String?)]>([:])
 
   var tls: TLS? { current.withLock { $0.tls } }
   var token: Token? { current.withLock { $0.token } }
@@ -61,6 +64,66 @@ final class Credentials: Sendable {
       return tls != nil || token != current.token
     }
   }
+
+  // MARK: Open connections
+
+  /// Remembers a connection, so that it ends when the certificate of its peer expires or is revoked.
+  func watch(_ channel: any Channel, towards server: String? = nil) {
+    guard tls != nil else { return }
+    let id = ObjectIdentifier(channel)
+    connections.withLock { $0[id] = (channel, server) }
+    channel.closeFuture.whenComplete { _ in self.connections.withLock { $0[id] = nil } }
+  }
+
+  /// Judges a server whose handshake the TLS library has accepted, which knows neither SPIFFE IDs nor CRLs.
+  ///
+  /// - Precondition: it is called on the event loop of the channel.
+  func admit(_ channel: any Channel, towards server: String) throws {
+    guard tls != nil else { return }
+    let leaf = try? channel.pipeline.syncOperations.nioSSL_peerCertificate()
+    if let reason = leaf.map({ distrust(of: $0, server: server) }) ?? "it has shown no certificate" {
+      channel.close(promise: nil)
+      throw LiveError(.connectionLost, reason)
+    }
+    watch(channel, towards: server)
+  }
+
+  /// Judges the peers of all open connections by the present time, bundles and CRLs. Returns why connections were closed.
+  func closeDistrustedConnections() async -> [String] {
+    struct Peer: Hashable {
+      let leaf: NIOSSLCertificate
+      let server: String?
+    }
+    var verdicts: [Peer: String?] = [:]
+    for (channel, server) in connections.withLock({ Array($0.values) }) {
+      // A handshake in progress is judged when it ends.
+      guard let leaf = try? await channel.nioSSL_peerCertificate().get() else { continue }
+      let peer = Peer(leaf: leaf, server: server)
+      let reason = verdicts[peer] ?? distrust(of: leaf, server: server)
+      verdicts[peer] = reason
+      // An orderly end of TLS would wait for the peer, so the socket is closed below it.
+      if reason != nil { channel.eventLoop.execute { Self.abort(channel) } }
+    }
+    return verdicts.values.compactMap(\.self).sorted()
+  }
+
+  private static func abort(_ channel: any Channel) {
+    let context = try? channel.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self)
+    if let context { context.close(promise: nil) } else { channel.close(promise: nil) }
+  }
+
+  /// Why the holder of a certificate is not trusted now; nil if it is.
+  private func distrust(of leaf: NIOSSLCertificate, server: String?) -> String? {
+    guard let check = tls?.check else {
+      return Date().timeIntervalSince1970 > Double(leaf.notValidAfter) ? "its certificate has expired" : nil
+    }
+    do {
+      try check.check(leaf: leaf, server: server.flatMap { try access.spiffe?.id(ofNode: $0) })
+      return nil
+    } catch { return "its certificate is refused: \(error)" }
+  }
+
+  // MARK: Files
 
   private func readIfChanged(_ files: ClusterAccess.TLSFiles) throws(LiveError) -> TLS? {
     let (authority, certificate, key) = try (

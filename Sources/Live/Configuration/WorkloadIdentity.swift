@@ -54,9 +54,10 @@ final class WorkloadIdentity: Sendable {
       try WorkloadClient(endpoint: settings.endpoint).x509Contexts(), DispatchSemaphore(value: 0)
     )
     task = Task { [inbox] in
+      let intermediates = KnownIntermediates()
       for await update in updates {
         do {
-          let tls = try Self.credentials(update.get(), settings)
+          let tls = try Self.credentials(update.get(), settings, intermediates)
           inbox.news.withLock { $0 = (tls, nil) }
           arrival.signal()
         } catch { inbox.news.withLock { $0.failure = LiveError(error) } }
@@ -79,7 +80,9 @@ final class WorkloadIdentity: Sendable {
     return tls
   }
 
-  private static func credentials(_ context: WorkloadClient.X509Context, _ settings: SPIFFESettings) throws
+  private static func credentials(
+    _ context: WorkloadClient.X509Context, _ settings: SPIFFESettings, _ intermediates: KnownIntermediates
+  ) throws
     -> Credentials.TLS
   {
     guard let identity = context.identities.first(where: { $0.svid.id == settings.id ?? $0.svid.id }) else {
@@ -87,7 +90,8 @@ final class WorkloadIdentity: Sendable {
         .permissionDenied,
         "the Workload API gives \(context.identities); expected \(settings.id?.description ?? "")")
     }
-    let check = try PeerCheck(trusting: context.bundles, crls: context.crls)
+    intermediates.add(identity.svid.chain.dropFirst())
+    let check = try PeerCheck(trusting: context.bundles, crls: context.crls, intermediates)
     let roots = context.bundles.first { $0.trustDomain == settings.nodes?.trustDomain }?.x509Authorities ?? []
     return try Credentials.TLS(
       identity.tls(trusting: roots), leaf: Certificate(derEncoded: identity.svid.chain[0]), check: check

@@ -142,6 +142,7 @@ extension KVResponse.Answer {
     case .outcome(let outcome): outcome.kind == .ok ? nil : .overloaded
     case .refused(let leader): leader == nil ? .unavailable : .notLeader
     case .expired: .sessionExpired
+    case .conflict: .conflict
     }
   }
 }

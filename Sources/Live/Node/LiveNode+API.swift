@@ -135,6 +135,9 @@ extension LiveNode {
     case .outcome: throw LiveError(.overloaded, "too many requests wait for a majority")
     case .refused(let leader): throw redirection(to: leader)
     case .expired: throw LiveError(.sessionExpired, "the session \(session.id) is not open")
+    case .conflict:
+      throw LiveError(
+        .conflict, "the session \(session.id) has used the number \(session.request) for another request")
     }
   }
 

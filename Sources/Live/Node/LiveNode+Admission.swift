@@ -152,6 +152,7 @@ extension LiveNode {
       }
     }
     if !isClient { try check(header, call) }
+    for (message, _) in batch.items { leaderCommit.note(message) }
     var postponed: [KVRequest] = []
     let inputs = batch.items.compactMap { message, context -> (Input<RaftKV>, TraceContext?)? in
       let input = Input<RaftKV>.message(message, from: isClient ? caller.endpoint : Endpoint(header.from))

@@ -52,6 +52,7 @@ extension LiveNode {
           let handler = NIOSSLServerHandler(
             context: tls.grpcServer, customVerificationCallback: tls.check?.judgeClient, configuration: .init())
           try channel.pipeline.syncOperations.addHandler(handler, position: .first)
+          credentials.watch(channel)
         }
         try gate.admit(channel)
       }

@@ -5,6 +5,7 @@ import Hummingbird
 import LiveHost
 import NIOCore
 import NIOSSL
+import Primitives
 import RaftKVProgram
 import Reports
 import X509
@@ -53,10 +54,22 @@ extension LiveNode {
       }
       if status.leader.isEmpty { throw LiveError(.unavailable, "the node knows no leader") }
       if status.impaired { throw LiveError(.unavailable, "the node has lost data") }
+      try await awaitEntries(upTo: leaderCommit.index(in: status.term))
       return Response(Array("ok\n".utf8), "text/plain")
     }
     on(.get, "/openapi.yaml") { _, _ in Response(PackageResources.openapi_yaml, "application/yaml") }
-    try await router.serve(on: config.addresses.http, gate) { [credentials] in credentials.tls }
+    try await router.serve(on: config.addresses.http, gate, credentials)
+  }
+
+  /// A follower is always a little behind its leader, so it gets the time of an election to apply the entries.
+  private func awaitEntries(upTo index: UInt64) async throws {
+    let deadline = .monotonic + config.raft.rules.timing.maxElectionTimeout
+    while case let applied = await status().applied, applied < index {
+      guard .monotonic < deadline else {
+        throw LiveError(.unavailable, "the node is \(index - applied) entries behind its leader")
+      }
+      try await Task.sleep(for: .milliseconds(10))
+    }
   }
 
   private func exchangeBatch(_ request: Request, _ call: Incoming) async throws -> Response {
@@ -99,7 +112,7 @@ extension LiveNode {
     var response = Response(error)
     if let leader = config.access.members.first(where: { $0.name == error.leader }) {
       response.headers[.location] =
-        "\(config.access.tls == nil ? "http" : "https")://\(leader.addresses.http)\(path)"
+        "\(config.access.usesTLS ? "https" : "http")://\(leader.addresses.http)\(path)"
     }
     if error.code == .unauthenticated { response.headers[.wwwAuthenticate] = "Bearer" }
     return response

@@ -21,6 +21,7 @@ package final class LiveNode: Sendable {
   let gate: Gate
   let callers: Callers
   let peers: Peers
+  let leaderCommit = LeaderCommit()
   let isStopping = Atomic(false)
 
   private let recorder: InputRecorder?
@@ -35,7 +36,7 @@ package final class LiveNode: Sendable {
     var access = config.access
     access.spiffe?.id = try config.access.spiffe?.id(ofNode: config.name)
     (self.config, self.version, credentials) = (config, version, try Credentials(access))
-    // The HTTP client can only check the DNS name of a server.
+    // The HTTP client also checks the DNS name of a server.
     let holder = access.tls?.certificate ?? (access.transport == .grpc ? nil : access.spiffe?.id?.description)
     if let holder, credentials.tls?.names.contains(config.name) != true {
       throw LiveError(
@@ -60,7 +61,7 @@ package final class LiveNode: Sendable {
     host = RealHost(program, seed: seed, disk: disk, recorder: recorder, telemetry: telemetry)
     gate = Gate(limit: config.maxConnections) { telemetry.add(SeriesKey(.refusals, $0)) }
     callers = Callers(telemetry)
-    peers = Peers(config, incarnation: restarts, host, credentials)
+    peers = Peers(config, host, credentials)
     host.start(recovered, deliver: deliver)
   }
 
@@ -137,6 +138,7 @@ package final class LiveNode: Sendable {
       } catch {
         if exchange(&problem, with: error.message) != error.message { log("credentials_kept", ["reason": error]) }
       }
+      for reason in await credentials.closeDistrustedConnections() { log("connection_closed", ["reason": reason]) }
     }
   }
 

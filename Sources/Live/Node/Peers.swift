@@ -16,14 +16,16 @@ final class Peers: Sendable {
   private let names: [String]
   private let heartbeat: Nanoseconds
 
-  init(_ config: NodeConfiguration, incarnation: UInt64, _ host: RealHost<RaftKV>, _ credentials: Credentials) {
+  init(_ config: NodeConfiguration, _ host: RealHost<RaftKV>, _ credentials: Credentials) {
     (id, names, heartbeat) = (config.id, config.access.names, config.raft.rules.timing.heartbeat)
     let fingerprints = names.indices.map { NodeID(UInt32($0)) }.map { peer in
       config.access.fingerprint(peer == config.id ? [peer] : [peer, config.id].sorted() + config.voters)
     }
     self.fingerprints = fingerprints
     var header = Batch.Header()
-    (header.from, header.incarnation) = (config.id, incarnation)
+    header.from = config.id
+    // The number of starts would repeat after a restore from a backup.
+    header.incarnation = .random(in: 1 ... .max)
     links = names.indices.map { peer in
       (header.to, header.cluster) = (NodeID(UInt32(peer)), fingerprints[peer])
       let compresses = config.compresses ?? !config.access.address(of: header.to).isLoopback
@@ -59,11 +61,12 @@ final class Peers: Sendable {
     return header.from != id && header.from.index < fingerprints.count ? fingerprints[header.from.index] : nil
   }
 
-  /// Whether the batch is newer than all earlier ones of its lane.
+  /// Whether the batch is newer than the last one of its lane, or from another process. Raft ignores what is outdated.
   func isNew(_ header: Batch.Header) -> Bool {
     received.withLock { received in
       let (peer, lane) = (header.from.index, Int(header.lane.rawValue))
-      guard (header.incarnation, header.sequence) > received[peer][lane] else { return false }
+      let last = received[peer][lane]
+      guard header.incarnation != last.incarnation || header.sequence > last.sequence else { return false }
       received[peer][lane] = (header.incarnation, header.sequence)
       return true
     }

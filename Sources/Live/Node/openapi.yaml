@@ -127,7 +127,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /readyz:
     get:
-      summary: Check that the node knows a leader, has lost no data and is not stopping.
+      summary: Check that the node knows a leader, has applied what the leader has committed, has lost no data and is not stopping.
       security: [{}, {certificate: []}]
       responses:
         "200": {description: Done., content: {text/plain: {}}}

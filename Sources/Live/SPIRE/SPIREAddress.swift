@@ -5,6 +5,7 @@ import GRPCNIOTransportHTTP2Posix
 import Identity
 import NIOCore
 import NIOSSL
+import Synchronization
 
 /// Where an API is served (SPIFFE Workload Endpoint, section 4).
 package enum SPIREAddress: Hashable, Sendable, CustomStringConvertible {
@@ -63,23 +64,49 @@ public struct X509Identity: Hashable, Sendable, CustomStringConvertible, CustomR
   }
 }
 
+/// The intermediate certificates of the latest chains that were valid. After a handshake, the TLS library only gives the leaf.
+final class KnownIntermediates: Sendable {
+  private let certificates = Mutex<[[UInt8]]>([])
+
+  var all: [[UInt8]] { certificates.withLock { $0 } }
+
+  func add(_ new: some Collection<[UInt8]>) {
+    certificates.withLock { known in
+      known = (known.filter { !new.contains($0) } + new).suffix(Validator.chainLimit - 1)
+    }
+  }
+}
+
 /// Judges the SVIDs of peers in TLS handshakes, in place of the TLS library. An SVID is revoked only if one of the CRLs says so.
 struct PeerCheck: Sendable {
   private let validator: Validator
   private let evidence: RevocationEvidence
 
-  init(trusting bundles: [TrustBundle], crls: [[UInt8]] = []) throws {
+  private let intermediates: KnownIntermediates
+
+  init(trusting bundles: [TrustBundle], crls: [[UInt8]] = [], _ intermediates: KnownIntermediates = .init()) throws
+  {
+    self.intermediates = intermediates
     (validator, evidence) = (
       try Validator(trusting: bundles, revocation: .softFail), RevocationEvidence(crls: crls)
     )
   }
 
+  /// Judges a peer after its handshake.
+  ///
   /// - Parameter server: the ID that a server must have; nil to judge a client.
+  func check(leaf: NIOSSLCertificate, server: SPIFFEID?) throws {
+    _ = try validate([leaf.toDERBytes()] + intermediates.all, server: server)
+  }
+
   private func check(_ chain: [NIOSSLCertificate], server: SPIFFEID?) throws {
+    intermediates.add(try validate(chain.map { try $0.toDERBytes() }, server: server).path.dropFirst().dropLast())
+  }
+
+  private func validate(_ chain: [[UInt8]], server: SPIFFEID?) throws -> Certificates.ValidatedChain {
     var validator = validator
     validator.purpose = server == nil ? .client : .server
-    _ = try validator.validate(
-      chain.map { try $0.toDERBytes() }, expecting: server.map { [$0] }, evidence: evidence, at: .current)
+    return try validator.validate(chain, expecting: server.map { [$0] }, evidence: evidence, at: .current)
   }
 
   @Sendable func judgeClient(_ chain: [NIOSSLCertificate], _ result: EventLoopPromise<NIOSSLVerificationResult>) {

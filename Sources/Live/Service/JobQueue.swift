@@ -24,6 +24,9 @@ package actor JobQueue {
   private let timeLimit: Nanoseconds
   private var running: [Int64: (job: Job, process: WatchedProcess)] = [:]
   private var isStopping = false
+  /// The number of submissions that are being checked, and its limit.
+  private var checks = 0
+  private static let mostChecks = 32
 
   /// - Parameter capacity: the maximum number of jobs that wait.
   package init(folder: String, workers: Int, capacity: Int, timeLimit: Nanoseconds) throws {
@@ -37,8 +40,16 @@ package actor JobQueue {
   }
   func job(_ id: Int64) throws -> Job? { try running[id]?.job ?? store.job(id) }
 
-  func submit(_ submission: Submission) throws -> Job {
-    let job = try Self.check(submission)
+  func submit(_ submission: Submission) async throws -> Job {
+    guard checks < Self.mostChecks else {
+      throw LiveError(.overloaded, "\(Self.mostChecks) submissions are being checked already; try again later")
+    }
+    checks += 1
+    defer { checks -= 1 }
+    // A large grid takes many seconds to read. A thread of its own holds up neither this actor nor other tasks.
+    let job = try await withCheckedThrowingContinuation { continuation in
+      Thread.detachNewThread { continuation.resume(with: Result { try Self.check(submission) }) }
+    }
     guard try store.queued().count < capacity else {
       throw LiveError(.overloaded, "\(capacity) jobs wait already; try again later")
     }

@@ -1,4 +1,5 @@
 #if Live
+import Crypto
 import Foundation
 import HTTPTypes
 import Hummingbird
@@ -23,6 +24,7 @@ package struct TeamService: Sendable {
 
   private func router() -> Router<ChannelContext> {
     let router = Router(context: ChannelContext.self)
+    router.add(middleware: Protection())
     router.add(middleware: Admission(token: token, gate: gate))
     router.add(middleware: FileMiddleware(queue.folder, urlBasePath: "/files"))
     router.get("/") { _, _ in Response(PackageResources.service_html, "text/html; charset=utf-8") }
@@ -101,14 +103,61 @@ package struct TeamService: Sendable {
       // The library gives a wrong length for a range beyond the end of a file.
       var head = request.head
       head.headerFields[.range] = nil
-      do {
-        var response = try await next(Request(head: head, body: request.body), context)
-        if request.uri.path.hasSuffix(".txt") || request.uri.path.hasSuffix(".yaml") {
-          response.headers[.contentType] = "text/plain; charset=utf-8"
-        }
-        return response
-      } catch let error as LiveError { return Response(error) }
+      return try await next(Request(head: head, body: request.body), context)
     }
   }
+
+  /// Keeps a browser from running anything that a submission contains.
+  private struct Protection: RouterMiddleware {
+    private static let common = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+    /// The service's own page may run its one script, and call the service.
+    private static let ownPolicy = {
+      let page = String(decoding: PackageResources.service_html, as: UTF8.self)
+      let script = page.firstMatch(of: /(?s)<script type="module">(.*?)<\/script>/)?.output.1 ?? ""
+      let hash = Data(SHA256.hash(data: Data(script.utf8))).base64EncodedString()
+      return "\(common); script-src 'sha256-\(hash)'; style-src 'unsafe-inline'; connect-src 'self'; img-src data:"
+    }()
+    /// The page of a job has its scripts inline, and needs no network.
+    private static let reportPolicy =
+      "\(common); script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data: blob:"
+
+    func handle(
+      _ request: Request, context: ChannelContext, next: (Request, ChannelContext) async throws -> Response
+    ) async throws -> Response {
+      // The file system ends a path at a zero byte, so it would read another file than the one that is judged here.
+      let path = request.uri.path.removingPercentEncoding ?? "\0"
+      var response: Response
+      do {
+        guard !path.utf8.contains(where: { $0 < 32 || $0 == 127 }) else {
+          throw LiveError(.invalidArgument, "the path has a control character or a wrong escape")
+        }
+        response = try await next(request, context)
+      } catch let error as LiveError {
+        response = Response(error)
+      } catch let error as any HTTPResponseError {
+        response = try error.response(from: request, context: context)
+      }
+      let isFile = path.hasPrefix("/files/")
+      let isReport = isFile && path.hasSuffix("/report.html")
+      let type = response.headers[.contentType] ?? ""
+      if isFile, !isReport, response.status == .ok, !type.hasPrefix("application/json") {
+        response.headers[.contentType] =
+          path.hasSuffix(".sqlite") || path.hasSuffix(".inputs")
+          ? "application/octet-stream" : "text/plain; charset=utf-8"
+      }
+      response.headers[.contentSecurityPolicy] =
+        path == "/" ? Self.ownPolicy : isReport ? Self.reportPolicy : "\(Self.common); sandbox"
+      response.headers[.xContentTypeOptions] = "nosniff"
+      response.headers[.crossOriginResourcePolicy] = "same-origin"
+      response.headers[.frameOptions] = "DENY"
+      response.headers[.referrerPolicy] = "same-origin"
+      return response
+    }
+  }
+}
+
+extension HTTPField.Name {
+  fileprivate static let frameOptions = HTTPField.Name("x-frame-options")!
+  fileprivate static let referrerPolicy = HTTPField.Name("referrer-policy")!
 }
 #endif

@@ -23,8 +23,9 @@ final class GRPCConnection: Connection {
 
   convenience init(to address: Address, name: String, _ credentials: Credentials) throws {
     try self.init(
-      to: address, name: name, credentials.tls?.grpcClient(name) ?? .plaintext,
-      credentials.token.map { ["authorization": .string($0.header)] } ?? [:])
+      .dns(host: address.host, port: address.port), name: name, credentials.tls?.grpcClient(name) ?? .plaintext,
+      credentials.token.map { ["authorization": .string($0.header)] } ?? [:]
+    ) { credentials.watch($0, towards: name) }
   }
 
   /// - Parameter name: the name that the server's certificate must have; nil for the host.
@@ -37,9 +38,13 @@ final class GRPCConnection: Connection {
 
   init(
     _ target: any ResolvableTarget, name: String? = nil, _ security: HTTP2ClientTransport.Posix.TransportSecurity,
-    _ metadata: Metadata = [:]
+    _ metadata: Metadata = [:], opened: (@Sendable (any Channel) -> Void)? = nil
   ) throws {
     var config = Transport.Config.defaults
+    config.channelDebuggingCallbacks.onCreateTCPConnection = { channel in
+      opened?(channel)
+      return channel.eventLoop.makeSucceededVoidFuture()
+    }
     config.http2.authority = name
     config.compression.enabledAlgorithms = .gzip
     // Batches already collect what is sent together.

@@ -25,6 +25,13 @@ final class HTTPConnection: Connection {
     config.connectionPool.retryConnectionEstablishment = false
     // The node's name is in the URL, so that its certificate is checked for that name.
     config.dnsOverride = [name: address.host]
+    // The library takes no callback for the handshake. These run after it, and before the first request. They must end at once:
+    // the library traps if the server's GOAWAY arrives while it waits for them.
+    let admit: @Sendable (any Channel) -> EventLoopFuture<Void> = { channel in
+      channel.eventLoop.makeCompletedFuture { try credentials.admit(channel, towards: name) }
+    }
+    config.http1_1ConnectionDebugInitializer = admit
+    config.http2ConnectionDebugInitializer = admit
     origin = credentials.tls == nil ? "http://\(address)" : "https://\(name):\(address.port)"
     (client, token, self.credentials) = (HTTPClient(configuration: config), credentials.token, credentials)
   }

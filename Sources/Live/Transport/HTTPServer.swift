@@ -17,17 +17,16 @@ struct ChannelContext: RequestContext {
 extension Router<ChannelContext> {
   /// Serves HTTP/1.1, and with TLS also HTTP/2.
   ///
-  /// - Parameter tls: is asked for each connection.
-  func serve(on address: Address, _ gate: Gate, tls: @escaping @Sendable () -> Credentials.TLS? = { nil })
-    async throws
-  {
+  /// - Parameter credentials: are asked for each connection; nil for a server without TLS.
+  func serve(on address: Address, _ gate: Gate, _ credentials: Credentials? = nil) async throws {
     let http1 = HTTP1Channel.Configuration(additionalChannelHandlers: [gate.errorCounter()])
     let server = HTTPServerBuilder { responder in
-      guard let first = tls() else {
-        return Gated(gate: gate) { HTTP1Channel(responder: responder, configuration: http1) }
+      guard let credentials, let first = credentials.tls else {
+        return Gated(gate: gate) { _ in HTTP1Channel(responder: responder, configuration: http1) }
       }
-      return Gated(gate: gate) {
-        let tls = tls() ?? first
+      return Gated(gate: gate) { channel in
+        credentials.watch(channel)
+        let tls = credentials.tls ?? first
         return try HTTP2UpgradeChannel(
           tlsChannelConfiguration: .init(
             tlsConfiguration: tls.server, customVerificationCallback: tls.check?.judgeClient),
@@ -51,10 +50,10 @@ private struct Gated<Base: ServerChildChannel>: ServerChildChannel {
   }
 
   let gate: Gate
-  let make: @Sendable () throws -> Base
+  let make: @Sendable (any Channel) throws -> Base
 
   func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
-    channel.eventLoop.makeCompletedFuture(withResultOf: make).flatMap { base in
+    channel.eventLoop.makeCompletedFuture { try make(channel) }.flatMap { base in
       base.setup(channel: channel, logger: logger).flatMapThrowing { inner in
         try gate.admit(channel)
         return Value(base: base, inner: inner)

@@ -36,6 +36,8 @@ struct Contact: AdministratorCommand {
   let svid: SymbolicSVID?
   var refusal: PeerRefusal?
   var needsStatus = false
+  /// What the receiver knew about the revocation of the SVID.
+  var statement: RevocationStatement?
   /// The times on the receiver's wall clock for which the decision is the same.
   var holds = UnixTime.min..<UnixTime.max
 
@@ -73,6 +75,7 @@ extension Agent {
       case .ocsp: responses[svid.serial]
       case .stapled: shown.staple
       }
+    contact.statement = known
     let rule = verifier.brokenRule(
       of: svid, expecting: peer.rawValue, roots: held.roots, known, revocation.mode, at: now)
     contact.refusal = rule.map { .breaks($0) }

@@ -79,7 +79,7 @@ struct AuthenticatedLinks: MeasuredCompanion {
     let contact = agent(to).judge(shown, of: NodeID(UInt32(from)), verifier, at: time)
     if contact.refusal != nil || contact.needsStatus { simulation.tell(contact, to: to, at: now) }
     let verdict = checker.judge(
-      contact, shown, attackedSince: attack?.since, receiver: to, link: link, simulation.checker, at: now)
+      contact, shown, attackedSince: attack?.since, receiver: agent(to), link: link, simulation.checker, at: now)
     return Session(holds: contact.holds, verdict: verdict, attack: attack.map { Int16($0.fault) })
   }
 

@@ -39,6 +39,7 @@ struct IssuanceChecker: Checker {
 
   private(set) var record = IssuanceRecord()
   private(set) var changes: [Change] = []
+  private(set) var withdrawals = Withdrawals()
   /// The serial number of the last SVID of each workload; nil before its first one.
   private var serials: [UInt64?]
   /// Since when each agent has waited for its workload's SVID.
@@ -48,21 +49,28 @@ struct IssuanceChecker: Checker {
 
   init(_ agents: [Agent]) {
     (serials, waiting) = (agents.map { _ in nil }, agents.map { _ in nil })
-    for svid in agents.flatMap(\.firstReplies).compactMap(\.svid) { record.add(svid, isBanned: false, at: .zero) }
+    for reply in agents.flatMap(\.firstReplies) {
+      if let svid = reply.svid { record.add(svid, isBanned: false, at: .zero) }
+      withdrawals.note(reply)
+    }
   }
 
   var violations: [Violation] { record.violations }
   var isViolated: Bool { !violations.isEmpty }
 
-  /// When an SVID was revoked; nil if it was not.
-  func revocation(of svid: SymbolicSVID) -> Instant? {
-    changes.first { $0.isRevocation && $0.order.host == svid.subject && $0.index > svid.serial }?.at
+  /// The change that has revoked an SVID; nil if none has.
+  func revocation(of svid: SymbolicSVID) -> Change? {
+    changes.first { $0.isRevocation && $0.order.host == svid.subject && $0.index > svid.serial }
+  }
+
+  /// Whether the workload of a host had no registration entry when a command was applied.
+  func lacksEntry(_ host: UInt32, before index: UInt64) -> Bool {
+    changes.last { $0.order.kind == .setEntry && $0.order.host == host && $0.index < index }?.order.value == 0
   }
 
   /// Whether an administrator wants a host to have no SVID.
   func isExcluded(_ host: UInt32) -> Bool {
-    isBanned(host, before: .max)
-      || changes.last { $0.order.kind == .setEntry && $0.order.host == host }?.order.value == 0
+    isBanned(host, before: .max) || lacksEntry(host, before: .max)
   }
 
   private func isBanned(_ host: UInt32, before index: UInt64) -> Bool {
@@ -88,7 +96,12 @@ struct IssuanceChecker: Checker {
     }
     effects.items.lendEach { effect in
       guard case .send(let message, _, _, _) = effect else { return }
-      if case .reply(let reply) = message, let svid = reply.svid {
+      if case .statement(let statement) = message, let authority = program.server?.authority {
+        withdrawals.note(statement, knowing: authority.changes.last?.index ?? 0)
+      }
+      guard case .reply(let reply) = message else { return }
+      withdrawals.note(reply)
+      if let svid = reply.svid {
         record.add(svid, isBanned: isBanned(svid.subject, before: svid.serial), at: now)
       }
     }

@@ -2,6 +2,7 @@ import Identity
 import Node
 import Primitives
 import Scenarios
+import Telemetry
 
 /// Compares the decisions of receivers with the truth, which they do not know.
 struct LinkChecker {
@@ -39,7 +40,7 @@ struct LinkChecker {
   }
 
   mutating func judge(
-    _ contact: Contact, _ shown: Presentation, attackedSince: Instant?, receiver: Int, link: Int,
+    _ contact: Contact, _ shown: Presentation, attackedSince: Instant?, receiver: Agent, link: Int,
     _ truth: IssuanceChecker,
     at now: Instant
   ) -> Verdict {
@@ -51,14 +52,31 @@ struct LinkChecker {
     }
     lockedOutSince[link] = nil
     guard contact.refusal == nil else { return .refused }
-    if let flaw = flaw(of: shown, contact, truth), violations.count < Violation.most {
-      let detail = "\(names[receiver]) accepted a message of \(names[sender.index]) \(flaw)"
-      violations.append(Violation(invariant: "authenticated-messages", at: now, process: receiver, detail: detail))
+    func report(_ invariant: StaticText, _ flaw: String) {
+      guard violations.count < Violation.most else { return }
+      let detail = "\(names[receiver.id.index]) accepted a message of \(names[sender.index]) \(flaw)"
+      violations.append(Violation(invariant: invariant, at: now, process: receiver.id.index, detail: detail))
     }
-    overlooked[link] = [revocation, attackedSince].compactMap {
+    if let flaw = flaw(of: shown, contact, truth) {
+      report("authenticated-messages", flaw)
+    } else if let svid = shown.svid, let flaw = withdrawal(of: svid, contact, receiver, truth) {
+      report("withdrawn-trust-ends", flaw)
+    }
+    overlooked[link] = [revocation?.at, attackedSince].compactMap {
       $0.map { Exposure(host: sender.rawValue, since: $0) }
     }
     return isLegitimate ? .accepted : .exposed
+  }
+
+  private func withdrawal(of svid: SymbolicSVID, _ contact: Contact, _ receiver: Agent, _ truth: IssuanceChecker)
+    -> String?
+  {
+    if truth.lacksEntry(svid.subject, before: svid.serial) {
+      return "with an SVID that was issued after its entry was deleted"
+    }
+    return truth.withdrawals.flaw(
+      of: svid, contact, sequence: receiver.held.sequence, revokedBy: truth.revocation(of: svid)?.index,
+      receiver.deployment.settings.revocation.mode)
   }
 
   private func flaw(of shown: Presentation, _ contact: Contact, _ truth: IssuanceChecker) -> String? {

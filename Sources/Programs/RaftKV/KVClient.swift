@@ -139,7 +139,8 @@ extension KVClient {
       } else {
         fail(position, .refused, &context, &effects)
       }
-    case .expired:
+    // This client numbers its requests itself. After a conflict, someone else uses its session, and it needs another one.
+    case .expired, .conflict:
       guard isPresent else { return }
       // The answer may be about a session that the client has replaced already.
       if open[position].session == session.id { session.expire() }

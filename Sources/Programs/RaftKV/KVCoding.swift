@@ -83,7 +83,7 @@ extension KVResponse.Answer {
     switch self {
     case .outcome(let outcome): outcome.wireSize
     case .refused: 5
-    case .expired: 1
+    case .expired, .conflict: 1
     }
   }
 
@@ -94,6 +94,7 @@ extension KVResponse.Answer {
       writer.write(UInt8(6))
       writer.write(leader.map { $0.rawValue } ?? UInt32.max)
     case .expired: writer.write(UInt8(7))
+    case .conflict: writer.write(UInt8(8))
     }
   }
 
@@ -104,6 +105,7 @@ extension KVResponse.Answer {
       let leader = try reader.word32()
       return .refused(leader: leader == .max ? nil : NodeID(leader))
     case 7: return .expired
+    case 8: return .conflict
     case let kind: return .outcome(try KVOutcome.decode(kind: kind, at: position, from: &reader))
     }
   }

@@ -21,9 +21,12 @@ package enum KVCommand {
     return writer.bytes
   }
 
-  /// 25 bytes, followed by the operation.
+  /// The number of bytes before the operation in the command of a request.
+  static let headSize = 25
+
+  /// The head, followed by the operation.
   package static func bytes(of request: KVRequest) -> [UInt8] {
-    var writer = WireWriter(capacity: 25 + request.operation.wireSize)
+    var writer = WireWriter(capacity: headSize + request.operation.wireSize)
     writer.write(UInt8(1))
     writer.write(request.session)
     writer.write(request.request.rawValue)

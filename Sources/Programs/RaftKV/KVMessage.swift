@@ -49,6 +49,8 @@ public struct KVResponse: Hashable, Sendable {
     case refused(leader: NodeID?)
     /// The session has ended. This attempt was not applied, and it is no longer known whether an earlier one was.
     case expired
+    /// The session has used the number of this request for another one. This one was not applied and will not be.
+    case conflict
   }
 
   public let request: RequestID
@@ -200,6 +202,7 @@ extension KVMessage: WireMessage {
       case .outcome(let outcome): outcome.fold(into: &digest)
       case .refused(let leader): digest.fold(7, leader.map { UInt64($0.rawValue) + 1 } ?? 0)
       case .expired: digest.fold(8)
+      case .conflict: digest.fold(9)
       }
     case .openSession(let request): digest.fold(request.wish.rawValue)
     case .sessionOpened(let answer):
@@ -218,6 +221,7 @@ extension KVResponse.Answer {
     case .outcome: "done"
     case .refused(let leader): leader.map { "refused for \($0.name)" } ?? "refused"
     case .expired: "the session is over"
+    case .conflict: "the number belongs to another request"
     }
   }
 }

@@ -308,6 +308,7 @@ package struct KVServer: Sendable {
     switch outcome {
     case .outcome(let outcome): reply = .outcome(outcome)
     case .expired: reply = .expired
+    case .conflict: reply = .conflict
     case nil: reply = .refused(leader: raft.leader)
     case .late, .opened, .some(.none): return
     }

@@ -80,9 +80,20 @@ struct KVSessions: Sendable {
     return nil
   }
 
-  /// - Parameter mark: the fingerprint of the entry that produced the result.
-  mutating func record(_ outcome: KVOutcome, of request: UInt64, in place: Int, mark: UInt64) -> UInt64 {
-    let weight = avalanche(foldedProduct(mark ^ MixingConstant.d, request ^ MixingConstant.e ^ outcome.result.word))
+  /// Whether the outcome of a request was recorded for the operation with this hash.
+  func isRecorded(_ operation: UInt64, as request: UInt64, in place: Int) -> Bool {
+    sessions[place].outcomes.contains {
+      $0.request == request && $0.weight == Self.weight(request, operation, $0.outcome)
+    }
+  }
+
+  private static func weight(_ request: UInt64, _ operation: UInt64, _ outcome: KVOutcome) -> UInt64 {
+    avalanche(foldedProduct(operation ^ MixingConstant.d, request ^ MixingConstant.e ^ outcome.result.word))
+  }
+
+  /// - Parameter operation: a hash of the operation that produced the result.
+  mutating func record(_ outcome: KVOutcome, of request: UInt64, in place: Int, operation: UInt64) -> UInt64 {
+    let weight = Self.weight(request, operation, outcome)
     sessions[place].outcomes.append(Known(request: request, outcome: outcome, weight: weight))
     return weight
   }

@@ -15,6 +15,8 @@ package struct KVStore: Sendable {
     case opened(LogIndex)
     /// The session of the request has ended.
     case expired
+    /// The session has used the number of the request for another operation.
+    case conflict
     /// The client already has an outcome for the request, which is a late copy.
     case late
     /// The entry contains no command for the store.
@@ -121,12 +123,14 @@ package struct KVStore: Sendable {
       duplicates += 1
       return .late
     }
+    let operation = Self.hash(UnsafeRawBufferPointer(rebasing: bytes[KVCommand.headSize...]))
     if let known = sessions.outcome(of: head.request, in: session) {
+      guard sessions.isRecorded(operation, as: head.request, in: session) else { return .conflict }
       duplicates += 1
       return .outcome(known)
     }
     let outcome = KVOutcome(perform(body, entry, bytes), index: index)
-    fingerprint &+= sessions.record(outcome, of: head.request, in: session, mark: entry.fingerprint)
+    fingerprint &+= sessions.record(outcome, of: head.request, in: session, operation: operation)
     return .outcome(outcome)
   }
 

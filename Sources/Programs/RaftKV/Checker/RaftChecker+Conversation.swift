@@ -14,7 +14,31 @@ struct Correspondence: Sendable {
   /// has lost data.
   private(set) var lastTold: LogIndex?
 
+  /// Whether `acknowledged` comes from an earlier incarnation than the present one.
+  private var isInherited = false
+  /// The latest round and the commit index that the follower was sent.
+  private var sent = (round: UInt64(0), commit: LogIndex(0))
+  /// Since the follower has last made progress: the lowest entry that it has rejected, what it had been sent when its last
+  /// reply was counted, and the weight of the round trips so far.
+  private var lowestRejected = LogIndex.max
+  private var counted = (round: UInt64(0), commit: LogIndex(0))
+  private var idleness = 0
+
+  /// A rejection lets the leader act at once, so few of them show a defect. A follower that only lags may be losing the same
+  /// message again and again.
+  private static let mostIdleness = 200
+  private static let weightOfRejection = 25
+
+  /// Whether the follower has answered in many round trips, and has not come closer to the leader's log.
+  var isStuck: Bool { idleness >= Self.mostIdleness }
+
   init(told: LogIndex) { self.told = told }
+
+  /// Called when the follower has made progress, or when its progress cannot be seen in replies to AppendEntries.
+  mutating func noteProgress() {
+    idleness = 0
+    lowestRejected = .max
+  }
 
   /// Returns false if the reply is ignored, because it comes from an earlier incarnation.
   @discardableResult
@@ -25,17 +49,54 @@ struct Correspondence: Sendable {
       acknowledged = 0
       lastTold = nil
     }
+    if heard > incarnation {
+      isInherited = acknowledged > 0
+      noteProgress()
+    }
     incarnation = heard
     return true
   }
 
   mutating func hear(_ reply: AppendReply) {
     guard hear(ofLife: reply.incarnation, reply.lost) else { return }
-    if case .matched(let index) = reply.result { acknowledged = max(acknowledged, index) }
+    switch reply.result {
+    case .matched(let index):
+      if index > acknowledged || lowestRejected != .max { noteProgress() }
+      if index >= acknowledged { isInherited = false }
+      acknowledged = max(acknowledged, index)
+      countRoundTrip(reply, weight: acknowledged < counted.commit ? 1 : 0)
+    case .rejected(let previous, _, _):
+      if isInherited, previous <= acknowledged {
+        // The disk of the follower has lost what an earlier incarnation had acknowledged.
+        acknowledged = 0
+        isInherited = false
+      }
+      if previous < lowestRejected { idleness = 0 }
+      lowestRejected = min(lowestRejected, previous)
+      countRoundTrip(reply, weight: Self.weightOfRejection)
+    case .stale: break
+    }
   }
 
-  mutating func tell(after previous: LogIndex, entries: Int) {
-    let last = previous + LogIndex(entries)
+  /// Only the reply to a message that left after the last counted reply has arrived shows that the leader has not reacted.
+  private mutating func countRoundTrip(_ reply: AppendReply, weight: Int) {
+    guard reply.round > counted.round else { return }
+    idleness += weight
+    counted = sent
+  }
+
+  mutating func tell(_ request: AppendEntries) {
+    sent = (request.round, request.commit)
+    tell(upTo: request.previousIndex + LogIndex(request.entries.count))
+  }
+
+  /// A snapshot may take any number of round trips.
+  mutating func tell(snapshotUpTo last: LogIndex) {
+    noteProgress()
+    tell(upTo: last)
+  }
+
+  private mutating func tell(upTo last: LogIndex) {
     lastTold = last
     told = max(told, last)
   }
@@ -61,6 +122,9 @@ extension RaftChecker {
       guard reply.term == serverStatus.term, sender.host.index < servers else { return }
       views[step.process].followers[sender.host.index].hear(reply)
       if case .rejected = reply.result { step.rejectedBy = sender.host.index }
+      if views[step.process].followers[sender.host.index].isStuck {
+        reportStuck(sender.host.index, serverStatus, step)
+      }
     case .message(.raft(.snapshotReply(let reply), _), let sender):
       guard reply.term == serverStatus.term, sender.host.index < servers else { return }
       views[step.process].followers[sender.host.index].hear(ofLife: reply.incarnation, reply.lost)
@@ -68,14 +132,27 @@ extension RaftChecker {
     }
   }
 
+  private mutating func reportStuck(_ peer: Int, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
+    views[step.process].followers[peer].noteProgress()
+    let stored = views[peer].log.count
+    record(
+      RaftInvariant.followerCatchesUp, step,
+      """
+      \(Self.name(peer)) keeps answering its leader \(step.name) in term \(serverStatus.term), and does not catch up: \
+      it has \(stored) entries, and the leader has \(serverStatus.lastIndex).
+      """)
+  }
+
   mutating func checkWord(to peer: Int, _ request: AppendEntries, in version: WireVersion, _ step: Step) {
     guard peer < views[step.process].followers.count else { return }
     let (previous, entries) = (request.previousIndex, request.entries.count)
     // A leader sends only empty heartbeats to a follower that may not understand the messages that it needs. They are
     // not checked.
-    if entries == 0, request.commit == 0, version < .newest { return }
+    if entries == 0, request.commit == 0, version < .newest {
+      return views[step.process].followers[peer].noteProgress()
+    }
     let known = views[step.process].followers[peer]
-    views[step.process].followers[peer].tell(after: previous, entries: entries)
+    views[step.process].followers[peer].tell(request)
     if previous < known.acknowledged {
       record(
         RaftInvariant.acknowledgedIsNotSentAgain, step,

@@ -44,7 +44,7 @@ extension RaftChecker {
       switch response.answer {
       case .outcome: found.answered = true
       case .expired: expirations += 1
-      case .refused: break
+      case .refused, .conflict: break
       }
     case .append(.entry(let entry), RaftRecord.logFile):
       found.wroteLog = true

@@ -39,7 +39,7 @@ extension RaftChecker {
       guard case .send(.raft(.installSnapshot(let request), _), let peer, _, _) = effect,
         peer.host.index < views[step.process].followers.count
       else { return }
-      views[step.process].followers[peer.host.index].tell(after: request.name.lastIndex, entries: 0)
+      views[step.process].followers[peer.host.index].tell(snapshotUpTo: request.name.lastIndex)
     }
   }
 

@@ -58,6 +58,9 @@ package enum RaftInvariant {
   package static let searchDescends: StaticText = "search-descends"
   /// A leader does not send entries again that a follower has acknowledged.
   package static let acknowledgedIsNotSentAgain: StaticText = "acknowledged-is-not-sent-again"
+  /// A connected follower catches up under a stable leader: if the two keep exchanging messages, the follower gets the
+  /// entries that it lacks.
+  package static let followerCatchesUp: StaticText = "follower-catches-up"
   /// A leader does not skip an entry of its own leadership that it has never sent to the follower.
   package static let nothingIsSkipped: StaticText = "nothing-is-skipped"
 
