@@ -4,6 +4,7 @@
 #define _GNU_SOURCE
 #include "host.h"
 #include <errno.h>
+#include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <signal.h>
@@ -130,7 +131,7 @@ static bool decline(vt_machine *machine, thread *thread) {
 
 /// Some programs cannot do without the call. If one ends, the report names it.
 static bool refuse(vt_machine *machine, thread *thread) {
-  thread->process->program->status.refused_call = (int)thread->registers.orig_rax;
+  note_refusal(machine, thread);
   return answer(thread, -ENOSYS);
 }
 
@@ -196,12 +197,20 @@ const char *vt_call_name(int call) { return (size_t)call < COUNT(calls) ? calls[
 
 unsigned short make_filter(struct sock_filter *code, bool is_isolated) {
   unsigned short length = 0;
+  // The calls of 32-bit code have other numbers, and would reach the kernel without being traced.
+  const struct sock_filter absent = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS);
+  code[length++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch));
+  code[length++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AUDIT_ARCH_X86_64, 1, 0);
+  code[length++] = absent;
   code[length++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr));
+  code[length++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, __X32_SYSCALL_BIT, 0, 1);
+  code[length++] = absent;
+  const unsigned short first = length;
   for (unsigned call = 0; call < COUNT(calls); call++) {
     if (!calls[call].handle || call == SYS_mmap || calls[call].machines == (is_isolated ? NOT_ISOLATED : ISOLATED)) continue;
     code[length++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 0);
   }
-  for (unsigned short place = 1; place < length; place++) code[place].jt = (unsigned char)(length + 3 - place);
+  for (unsigned short place = first; place < length; place++) code[place].jt = (unsigned char)(length + 3 - place);
   // Only shared mappings can change a file.
   code[length++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_mmap, 0, 2);
   code[length++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[3]));
@@ -213,6 +222,9 @@ unsigned short make_filter(struct sock_filter *code, bool is_isolated) {
 
 bool handle_call(vt_machine *machine, thread *thread) {
   uint64_t call = thread->registers.orig_rax;
+  vt_program *program = thread->process->program;
+  program->status.calls_since_refusal++;
+  program->status.time_since_refusal = machine->monotonic - program->refused_at;
   thread->computed = 0;
   thread->repeats_call = false;
   if (call != SYS_nanosleep && call != SYS_clock_nanosleep) thread->has_slept = false;

@@ -244,6 +244,7 @@ void prepare_image(vt_machine *machine, thread *thread) {
   // The thread stops once more at the end of the call that has loaded the program. Its stack then holds the arguments, the
   // environment, and facts from the kernel.
   perform(machine, thread);
+  note_started_files(machine, thread->process);
   uint64_t address = thread->registers.rsp, word = 0, vdso = 0, vdso_entry = 0, entry[2];
   read_memory(thread, address, &word, sizeof word);
   address += 8 * (word + 2);

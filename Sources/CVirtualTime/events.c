@@ -176,7 +176,7 @@ void run_thread(vt_machine *machine, thread *thread) {
   show_clock(machine, thread);
   if (thread->repeats_call && !handle_call(machine, thread)) return;
   thread->has_napped = false;
-  while (true) {
+  while (!are_runs_abandoned) {
     share_processor(thread);
     ptrace(PTRACE_CONT, thread->tid, 0, signal);
     signal = 0;

@@ -106,7 +106,7 @@ static void hide_machine(vt_machine *machine, const thread *thread, struct stat 
   inode *inode = find_inode(machine, status->st_dev, status->st_ino);
   if (!inode->shown_number) inode->shown_number = ++machine->shown_inodes;
   bool is_on_disk = status->st_dev == machine->disk_device;
-  bool is_own = is_on_disk || status->st_dev == machine->root_device || S_ISSOCK(status->st_mode) || S_ISFIFO(status->st_mode);
+  bool is_own = is_own_device(machine, status->st_dev) || S_ISSOCK(status->st_mode) || S_ISFIFO(status->st_mode);
   // The size of a folder in memory tells the number of its entries.
   if (is_own && S_ISDIR(status->st_mode) && inode->size != status->st_size) inode->modified = 0;
   inode->size = status->st_size;
@@ -149,8 +149,8 @@ static const struct {
              " 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n"},
   {"*/statm", "65536 16384 1024 1024 0 16384 0\n"},
   {"*/status", "Name:\tserver\nState:\tR (running)\nTracerPid:\t0\nVmSize:\t262144 kB\nVmRSS:\t65536 kB\nThreads:\t1\n"},
-  {"*/mounts", "/dev/sda1 / ext4 rw 0 0\n/dev/sda2 /data ext4 rw 0 0\n"},
-  {"*/mountinfo", "1 1 8:1 / / rw - ext4 /dev/sda1 rw\n2 1 8:2 / /data rw - ext4 /dev/sda2 rw\n"},
+  {"*/mounts", "/dev/sda2 / ext4 rw 0 0\n"},
+  {"*/mountinfo", "1 1 8:2 / / rw - ext4 /dev/sda2 rw\n"},
   {"*/oom_score_adj", "0\n"},
   {"cpuinfo", "processor\t: 0\nmodel name\t: x86-64\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: sse sse2\n\n"},
   {"meminfo", "MemTotal: 8388608 kB\nMemFree: 4194304 kB\nMemAvailable: 4194304 kB\nBuffers: 0 kB\nCached: 0 kB\n"

@@ -180,6 +180,9 @@ static bool send_message(vt_machine *machine, thread *thread, const open_file *f
 // MARK: All calls
 
 static bool handle_file(vt_machine *machine, thread *thread, const open_file *file) {
+  if (is_real_pipe(machine, file)) return answer(thread, -EACCES);
+  int error = machine->network && S_ISSOCK(file->status.st_mode) ? check_destinations(machine, thread) : 0;
+  if (error) return answer(thread, -error);
   switch (thread->registers.orig_rax) {
   case SYS_read:
   case SYS_readv:

@@ -148,6 +148,10 @@ struct vt_program {
   /// How often its threads may look at the clock or for input in vain before time passes.
   int most_looks;
   vt_status status;
+  /// The monotonic clock when the host last refused one of its calls.
+  int64_t refused_at;
+  /// The `vt_death`s that the caller has not taken yet.
+  buffer deaths;
   vt_program *next;
 };
 
@@ -215,12 +219,16 @@ struct vt_machine {
   int turns_now;
   vt_state state;
   struct watch *watch;
+  /// The result of the next `vt_take_started_files`.
+  buffer started_files;
 
   // Only isolated machines have the following.
   vt_network network;
   void *context;
-  /// The devices of the root and of the working folder. Programs can write to both.
-  dev_t root_device, disk_device;
+  /// The devices to which programs can write: that of the root, and those of the temporary folders.
+  dev_t disk_device, temporary_devices[VT_MOST_TEMPORARY];
+  /// The device of pipes without a name.
+  dev_t pipe_device;
   /// The real time at which the machine was created.
   time_t created;
   /// By number; null pointers for closed ones.
@@ -257,8 +265,17 @@ uint64_t next_random(vt_program *);
 bool answer_randomly(thread *, uint64_t address, size_t count);
 
 // isolation.c
+/// Decides which real user the programs of a new init process are. Returns false if the system does not allow it.
+bool map_users(pid_t init);
 /// Makes the namespaces of the calling process those of a machine. Returns the step that has failed, or a null pointer.
-const char *isolate(const vt_settings *, const char *user_map, const char *group_map);
+const char *isolate(const vt_settings *);
+/// Whether the files of this device belong to the machine, and not to the real one.
+bool is_own_device(const vt_machine *, dev_t);
+/// Whether the file is a named pipe of the real machine.
+bool is_real_pipe(const vt_machine *, const open_file *);
+/// Checks the addresses to which the thread's call connects or sends, on a Unix socket. Returns the `errno` with which the
+/// call has to fail, or 0.
+int check_destinations(const vt_machine *, const thread *);
 
 // threads.c
 process *add_process(vt_machine *, vt_program *, pid_t, process *parent);
@@ -282,6 +299,10 @@ uint64_t status_field(pid_t tid, const char *name, int base);
 void reap(pid_t tid);
 /// A process has ended or is about to. Waits for all of its threads.
 void end_process(vt_machine *, process *, int exit_code, int signal);
+/// Records the files from which a process has just started.
+void note_started_files(vt_machine *, const process *);
+/// Records a call that is not available, so that the caller can name it if the program ends.
+void note_refusal(const vt_machine *machine, const thread *);
 /// Kills all processes of a program.
 void end_program(vt_machine *, vt_program *, vt_condition, int number);
 
@@ -408,6 +429,8 @@ void share_processor(thread *);
 void release_processor(void);
 
 // watchdog.c
+/// Set by `vt_abandon_runs`.
+extern _Atomic bool are_runs_abandoned;
 void start_watching(vt_machine *, int patience);
 void stop_watching(vt_machine *);
 /// Records that a thread begins to run. The watchdog sends it SIGSTOP if that takes too long.

@@ -96,7 +96,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   machine->wall = wall;
   machine->looks = machine->turns_now = 0;
   machine->state = (vt_state){.doubt = machine->state.doubt};
-  while (machine->turns_now < MOST_TURNS) {
+  while (machine->turns_now < MOST_TURNS && !are_runs_abandoned) {
     if (end_killed_process(machine)) continue;
     for (vt_program *program = machine->programs; program; program = program->next) pass_input(program);
     thread *next = next_ready_thread(machine);
@@ -110,6 +110,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   close_sockets(machine);
   note_wall_readings(machine);
   machine->state.next = machine->turns_now < MOST_TURNS ? next_moment(machine) : monotonic + SECOND / 100000;
+  if (are_runs_abandoned) machine->state.next = NEVER;
   return machine->state;
 }
 
@@ -162,6 +163,9 @@ int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) { retu
 void vt_destroy(vt_machine *machine) {}
 int vt_pid(const vt_machine *machine) { return 0; }
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) { return (vt_state){0}; }
+void vt_abandon_runs(void) {}
+size_t vt_take_started_files(vt_machine *machine, const char **paths) { return 0; }
+bool vt_next_death(vt_program *program, vt_death *death) { return false; }
 vt_program *vt_start(vt_machine *machine, const vt_command *command) { return 0; }
 vt_status vt_status_of(const vt_program *program) { return (vt_status){0}; }
 void vt_end(vt_machine *machine, vt_program *program) {}

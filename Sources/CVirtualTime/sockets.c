@@ -77,9 +77,12 @@ bool handle_new_socket(vt_machine *machine, thread *thread) {
   const struct user_regs_struct *registers = &thread->registers;
   inet_socket socket = {.family = (int)registers->rdi, .type = registers->rsi & 0xF};
   if (socket.family == AF_UNIX || socket.family == AF_NETLINK) return true;
-  if (socket.family != AF_INET && socket.family != AF_INET6) return answer(thread, -EAFNOSUPPORT);
+  bool is_inet = socket.family == AF_INET || socket.family == AF_INET6;
   int protocol = socket.type == SOCK_STREAM ? IPPROTO_TCP : socket.type == SOCK_DGRAM ? IPPROTO_UDP : 0;
-  if (!protocol || ((int)registers->rdx && (int)registers->rdx != protocol)) return answer(thread, -EPROTONOSUPPORT);
+  if (!is_inet || !protocol || ((int)registers->rdx && (int)registers->rdx != protocol)) {
+    note_refusal(machine, thread);
+    return answer(thread, is_inet ? -EPROTONOSUPPORT : -EAFNOSUPPORT);
+  }
   socket.number = (int)ask_network(machine, &socket, protocol == IPPROTO_TCP ? VT_OPEN_STREAM : VT_OPEN_DATAGRAM, NULL);
   pass_options(machine, &socket);
   return answer(thread, add_socket(machine, thread, socket, (int)registers->rsi));

@@ -29,6 +29,8 @@
 struct launch {
   const char *failed_step;
   bool has_random_addresses;
+  /// Set by the host once it has mapped the users of the new namespace.
+  _Atomic bool has_users;
   /// The next program. Its pointers point into the two arrays.
   vt_command command;
   char *pointers[4096];
@@ -68,7 +70,7 @@ static void set_limit(int resource, rlim_t value) {
   setrlimit(resource, &limit);
 }
 
-static _Noreturn void be_init(const vt_settings *settings, struct launch *launch, const char *users, const char *groups) {
+static _Noreturn void be_init(const vt_settings *settings, struct launch *launch) {
   // The descriptors were shared and not copied. A copy would keep the sockets of other machines open for a moment.
   const unsigned unshare = 2;
   require(!syscall(SYS_close_range, 0, ~0u, unshare), launch, "close_range");
@@ -86,8 +88,12 @@ static _Noreturn void be_init(const vt_settings *settings, struct launch *launch
   set_limit(RLIMIT_STACK, 8 << 20);
   // A worker of a sweep limits its own address space, of which Java and Go reserve much.
   set_limit(RLIMIT_AS, RLIM_INFINITY);
-  const char *step = settings->network ? isolate(settings, users, groups) : NULL;
+  while (!launch->has_users) syscall(SYS_nanosleep, &(struct timespec){.tv_nsec = 20000}, NULL);
+  const char *step = settings->network ? isolate(settings) : NULL;
   require(!step, launch, step);
+  // A change of the user resets both.
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  prctl(PR_SET_DUMPABLE, 1);
   require(!chdir(settings->folder), launch, "entering the working folder");
   // Some containers refuse this.
   launch->has_random_addresses = personality(ADDR_NO_RANDOMIZE) < 0;
@@ -105,11 +111,25 @@ static _Noreturn void be_init(const vt_settings *settings, struct launch *launch
 
 // MARK: Machines
 
-static dev_t device_of(const vt_machine *machine, const char *link) {
-  char path[40];
+static dev_t device_of(const vt_machine *machine, const char *folder) {
+  char path[128];
   struct stat status;
-  snprintf(path, sizeof path, "/proc/%d/%s", machine->init, link);
+  snprintf(path, sizeof path, "/proc/%d/root/%s", machine->init, folder);
   return stat(path, &status) ? 0 : status.st_dev;
+}
+
+static void find_devices(vt_machine *machine, const vt_settings *settings) {
+  machine->disk_device = device_of(machine, ".");
+  for (size_t place = 0, found = 0; place < settings->entry_count && found < VT_MOST_TEMPORARY; place++) {
+    const vt_entry *entry = &settings->entries[place];
+    if (entry->kind == VT_TEMPORARY) machine->temporary_devices[found++] = device_of(machine, entry->path);
+  }
+  int ends[2];
+  struct stat status;
+  if (pipe2(ends, O_CLOEXEC)) return;
+  if (!fstat(ends[0], &status)) machine->pipe_device = status.st_dev;
+  close(ends[0]);
+  close(ends[1]);
 }
 
 /// Takes what `isolate` has left in the descriptors 0 and 1 of the init process.
@@ -119,10 +139,7 @@ static bool connect_to_init(vt_machine *machine) {
   machine->listener = (int)syscall(SYS_pidfd_getfd, pidfd, 0, 0);
   machine->interfaces = (int)syscall(SYS_pidfd_getfd, pidfd, 1, 0);
   close(pidfd);
-  if (machine->listener < 0) return false;
-  machine->root_device = device_of(machine, "root");
-  machine->disk_device = device_of(machine, "cwd");
-  return true;
+  return machine->listener >= 0;
 }
 
 static void prepare_host(void) {
@@ -148,12 +165,17 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
   };
   if (machine->launch == MAP_FAILED || asprintf(&machine->folder, "%s/", settings->folder) < 0) abort();
   start_watching(machine, settings->patience);
-  char users[32], groups[32];
-  snprintf(users, sizeof users, "%d %u 1", USER, geteuid());
-  snprintf(groups, sizeof groups, "%d %u 1", USER, getegid());
   const long namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
   pid_t pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD | (settings->network ? namespaces : 0), 0, 0, 0, 0);
-  if (!pid) be_init(settings, machine->launch, users, groups);
+  if (!pid) be_init(settings, machine->launch);
+  if (pid > 0 && settings->network && !map_users(pid)) {
+    int error = errno;
+    kill(pid, SIGKILL);
+    reap(pid);
+    errno = error;
+    pid = -1;
+  }
+  machine->launch->has_users = true;
   int status = pid < 0 ? 0 : next_stop(pid);
   if (pid < 0) {
     *step = settings->network ? "user namespaces" : "another process";
@@ -167,6 +189,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
       PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACEEXEC
         | PTRACE_O_TRACEEXIT | PTRACE_O_TRACESECCOMP | PTRACE_O_EXITKILL);
     if (machine->launch->has_random_addresses) machine->state.doubt = VT_RANDOM_ADDRESSES;
+    find_devices(machine, settings);
     if (connect_to_init(machine)) return machine;
     *step = "pidfd_getfd";
   }
@@ -195,6 +218,7 @@ void vt_destroy(vt_machine *machine) {
   tdestroy(machine->inodes, free);
   free(machine->sockets);
   free(machine->scratch);
+  free(machine->started_files.bytes);
   free(machine->folder);
   free(machine->threads);
   free(machine);
@@ -296,6 +320,7 @@ void vt_end(vt_machine *machine, vt_program *program) {
     program->streams[stream].inode->output = NULL;
     close(program->streams[stream].pipe);
   }
+  free(program->deaths.bytes);
   free(program);
 }
 #endif

@@ -5,6 +5,7 @@
 #include "host.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,14 +16,21 @@
 #include <time.h>
 #include <unistd.h>
 
-uint64_t status_field(pid_t tid, const char *name, int base) {
-  char path[32], text[4096];
-  snprintf(path, sizeof path, "/proc/%d/status", tid);
+/// Reads the beginning of `/proc/TID/NAME`, and appends a zero byte. Returns the number of bytes that were read.
+static size_t read_proc_file(pid_t tid, const char *name, char *text, size_t room) {
+  char path[48];
+  snprintf(path, sizeof path, "/proc/%d/%s", tid, name);
   int file = open(path, O_RDONLY | O_CLOEXEC);
-  if (file < 0) return 0;
-  ssize_t count = read(file, text, sizeof text - 1);
-  close(file);
-  text[count > 0 ? count : 0] = 0;
+  ssize_t count = file < 0 ? 0 : read(file, text, room - 1);
+  if (file >= 0) close(file);
+  if (count < 0) count = 0;
+  text[count] = 0;
+  return (size_t)count;
+}
+
+uint64_t status_field(pid_t tid, const char *name, int base) {
+  char text[4096];
+  read_proc_file(tid, "status", text, sizeof text);
   char *line = strstr(text, name);
   if (!line) return 0;
   *strchrnul(line, '\n') = 0;
@@ -87,6 +95,57 @@ void remove_thread(vt_machine *machine, thread *old) {
     break;
   }
   free(old);
+}
+
+// MARK: What the caller is told
+
+static void note_path(buffer *paths, const char *folder, const char *name) {
+  size_t size = strlen(folder) + strlen(name) + 1;
+  snprintf(extend(paths, size), size, "%s%s", folder, name);
+}
+
+void note_started_files(vt_machine *machine, const process *process) {
+  char link[48], executable[PATH_MAX] = "", folder[PATH_MAX] = "", words[4096];
+  snprintf(link, sizeof link, "/proc/%d/exe", process->pid);
+  if (readlink(link, executable, sizeof executable - 1) > 0) note_path(&machine->started_files, "", executable);
+  snprintf(link, sizeof link, "/proc/%d/cwd", process->pid);
+  if (readlink(link, folder, sizeof folder - 2) > 0) strcat(folder, "/");
+  size_t count = read_proc_file(process->pid, "cmdline", words, sizeof words);
+  // An interpreter has its script among the arguments.
+  for (size_t start = strlen(words) + 1; start < count; start += strlen(words + start) + 1) {
+    note_path(&machine->started_files, words[start] == '/' ? "" : folder, words + start);
+  }
+}
+
+size_t vt_take_started_files(vt_machine *machine, const char **paths) {
+  size_t count = machine->started_files.count;
+  *paths = machine->started_files.bytes;
+  machine->started_files.count = 0;
+  return count;
+}
+
+void note_refusal(const vt_machine *machine, const thread *thread) {
+  vt_status *status = &thread->process->program->status;
+  status->refused_call = (int)thread->registers.orig_rax;
+  status->calls_since_refusal = 0;
+  thread->process->program->refused_at = machine->monotonic;
+}
+
+/// The process must not have been reaped yet.
+static void note_death(const process *process, int signal) {
+  vt_death death = {.signal = signal, .is_first = process == process->program->first};
+  read_proc_file(process->pid, "comm", death.name, sizeof death.name);
+  *strchrnul(death.name, '\n') = 0;
+  memcpy(extend(&process->program->deaths, sizeof death), &death, sizeof death);
+}
+
+bool vt_next_death(vt_program *program, vt_death *death) {
+  buffer *deaths = &program->deaths;
+  if (!deaths->count) return false;
+  memcpy(death, deaths->bytes, sizeof *death);
+  deaths->count -= sizeof *death;
+  memmove(deaths->bytes, deaths->bytes + sizeof *death, deaths->count);
+  return true;
 }
 
 // MARK: Waiting
@@ -184,6 +243,7 @@ static void tell_parent(vt_machine *machine, process *parent, pid_t child) {
 }
 
 void end_process(vt_machine *machine, process *ended, int exit_code, int signal) {
+  if (signal) note_death(ended, signal);
   if (ended == ended->program->first) {
     return end_program(machine, ended->program, signal ? VT_KILLED : VT_EXITED, signal ? signal : exit_code);
   }

@@ -36,6 +36,10 @@ struct watch {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct watch *watches;
 
+_Atomic bool are_runs_abandoned;
+
+void vt_abandon_runs(void) { are_runs_abandoned = true; }
+
 /// The processor time of a process, so that a busy machine changes nothing.
 static int64_t processor_time(pid_t pid) {
   struct timespec time = {0};
@@ -60,6 +64,7 @@ static bool is_waiting(pid_t pid, pid_t tid) {
 static void look_at(struct watch *watch) {
   pid_t pid = watch->pid, tid = watch->tid;
   uint64_t beat = watch->beat;
+  if (tid && are_runs_abandoned) syscall(SYS_tgkill, pid, tid, SIGSTOP);
   if (beat != watch->seen || !tid) {
     watch->seen = beat;
     watch->processor_time = processor_time(pid);

@@ -36,7 +36,30 @@ package struct ClientMeasures {
     let name: StaticText
     /// Whether a single server answers it from its own state, so that its success does not show that the group works.
     let isLocal: Bool
+    /// Whether the service has answered it as it should.
+    let isServed: Bool
+    /// The indices of its two events in the history.
+    let invocation, completion: Int
+
+    var isRead: Bool { name == "get" || name == "read" }
+
+    /// `read`, `write`, or the name of an operation that a key-value store does not have. Each class has its own outages.
+    var operationClass: StaticText { isRead ? "read" : Self.writes.contains(name) ? "write" : name }
+
+    private static let writes: [StaticText] = ["put", "write", "delete", "cas", "append", "add"]
   }
+
+  /// An argument or a result of an operation, as text; nil if it has none of this name.
+  func field(_ name: StaticText, of operation: Operation) -> String? {
+    let fields = recording.history[operation.invocation].fields + recording.history[operation.completion].fields
+    switch fields.first(where: { $0.name == name })?.value {
+    case .text(let text)?: return text
+    case .integer(let number)?: return "\(number)"
+    default: return nil
+    }
+  }
+
+  func error(of operation: Operation) -> String? { field("error", of: operation) }
 
   private static let localReads = ReadMode.allCases.filter(\.isLocal).map {
     HistoryValue.text($0.name.description)
@@ -46,19 +69,22 @@ package struct ClientMeasures {
   /// All operations, in the order in which they ended.
   var operations: [Operation] {
     // Only used for lookups, never iterated.
-    var open: [UInt64: (at: Instant, isLocal: Bool)] = [:]
+    var open: [UInt64: (at: Instant, isLocal: Bool, place: Int)] = [:]
     var operations: [Operation] = []
-    for event in recording.history {
+    for (place, event) in recording.history.enumerated() {
       switch event.kind {
       case .invoke:
         let isLocal = event.name == Self.get && event.fields.contains { Self.localReads.contains($0.value) }
-        open[event.operation] = (event.at, isLocal)
+        open[event.operation] = (event.at, isLocal, place)
       case .outcome(let outcome):
         guard let start = open.removeValue(forKey: event.operation) else { continue }
+        // A client with a history of its own reports in this way that the key had another value.
+        let isMismatch = outcome == .fail && event.name == "cas" && event.fields.isEmpty
         operations.append(
           Operation(
             invoked: start.at, ended: event.at, outcome: event.isCutShort ? nil : outcome, name: event.name,
-            isLocal: start.isLocal))
+            isLocal: start.isLocal, isServed: outcome == .ok || isMismatch, invocation: start.place,
+            completion: place))
       }
     }
     return operations
@@ -70,15 +96,11 @@ package struct ClientMeasures {
     let successes = operations.filter { $0.outcome == .ok }
     let ended = operations.count { $0.outcome != nil }
     let share = ended == 0 ? [] : [100 * Double(successes.count) / Double(ended)]
-    let recovery = hadFaults ? recovery(of: kinds) : Recovery()
     return [
       Figures(.clientLatency, successes.map { Double(($0.ended - $0.invoked).count) }),
       count(.operationsOK, .ok), count(.operationsFailed, .fail), count(.operationsUnknown, .info),
       Figures(.availability, share),
-      Figures(.unavailability, outages(operations).map { Double(($0.upperBound - $0.lowerBound).count) }),
-      Figures(
-        .recoveryTime, recovery.waiting == nil ? recovery.served.map { [Double($0.count)] } ?? [] : [],
-        unfinished: recovery.waiting.map { [Double(max($0, recovery.served ?? .zero).count)] } ?? []),
+      unavailability(of: operations), recoveryTime(of: kinds),
     ]
 
     func count(_ measure: Scenario.Measure, _ outcome: OutcomeKind) -> Figures {
@@ -86,80 +108,6 @@ package struct ClientMeasures {
       Figures(
         measure, operations.isEmpty && outcome != .ok ? [] : [Double(operations.count { $0.outcome == outcome })])
     }
-  }
-
-  // MARK: Outages
-
-  /// The minimum length of an outage. Shorter intervals without a success are normal between two operations.
-  static let shortestOutage = Nanoseconds.milliseconds(100)
-  /// The maximum time from a failed operation to the next one within an outage. During longer pauses the clients sent
-  /// no requests.
-  private static let longestPause = Nanoseconds.seconds(1)
-
-  /// The intervals in which operations of one kind were tried and none succeeded. Overlapping intervals of different
-  /// kinds are merged.
-  private func outages(_ operations: [Operation]) -> [Range<Instant>] {
-    var kinds: [(name: StaticText, isLocal: Bool)] = []
-    for operation in operations
-    where !kinds.contains(where: { $0.name == operation.name && $0.isLocal == operation.isLocal }) {
-      kinds.append((operation.name, operation.isLocal))
-    }
-    let all = kinds.flatMap { kind in
-      stretches(operations.filter { $0.name == kind.name && $0.isLocal == kind.isLocal })
-        .filter { $0.upperBound - $0.lowerBound >= Self.shortestOutage }
-    }
-    var merged: [Range<Instant>] = []
-    for stretch in all.sorted(by: { $0.lowerBound < $1.lowerBound }) {
-      if let last = merged.last, stretch.lowerBound < last.upperBound {
-        merged[merged.count - 1] = last.lowerBound..<max(last.upperBound, stretch.upperBound)
-      } else {
-        merged.append(stretch)
-      }
-    }
-    return merged
-  }
-
-  /// The intervals in which operations were tried between two successes, and after the last success.
-  ///
-  /// - Parameter operations: operations of one kind, in the order in which they ended.
-  private func stretches(_ operations: [Operation]) -> [Range<Instant>] {
-    guard let window = scenario.operationWindow else { return [] }
-    var stretches: [Range<Instant>] = []
-    var success = window.lowerBound
-    var next = 0
-    // For each operation, the earliest invocation of this one and all that ended later.
-    var calls = operations.map(\.invoked)
-    for place in calls.indices.dropLast().reversed() { calls[place] = min(calls[place], calls[place + 1]) }
-    for place in operations.indices where operations[place].outcome == .ok {
-      stretches += trials(operations[next...place], since: success, firstCall: calls[place])
-      success = max(success, operations[place].ended)
-      next = place + 1
-    }
-    return stretches + trials(operations[next...], since: success)
-  }
-
-  /// The intervals after `start` in which one of `operations` was in flight, or had failed and was soon followed by
-  /// another. The latest interval comes first.
-  ///
-  /// - Parameters:
-  ///   - operations: in the order in which they ended; all but the last count as failed.
-  ///   - firstCall: the earliest invocation of the last operation and all that ended later.
-  private func trials(
-    _ operations: ArraySlice<Operation>, since start: Instant, firstCall: Instant? = nil
-  ) -> [Range<Instant>] {
-    guard let last = operations.last, last.ended > start else { return [] }
-    var trials: [Range<Instant>] = []
-    var (from, to) = (max(start, min(last.invoked, firstCall ?? last.invoked)), last.ended)
-    var fails = last.outcome != .ok || to - from >= Self.shortestOutage
-    for operation in operations.dropLast().reversed() where operation.ended > start {
-      if from - operation.ended > (fails ? Self.longestPause : Self.shortestOutage) {
-        trials.append(from..<to)
-        (from, to) = (operation.ended, operation.ended)
-      }
-      from = max(start, min(from, operation.invoked))
-      fails = true
-    }
-    return trials + [from..<to]
   }
 
   // MARK: Agreement
@@ -175,49 +123,5 @@ package struct ClientMeasures {
     }
     let times = owed.map { spread in nodes.reduce(.zero) { max($0, (spread.knownAt[$1] ?? end) - heal) } }
     return Figures(.agreementTime, times.max().map { [Double($0.count)] } ?? [])
-  }
-
-  // MARK: Recovery
-
-  /// How long the group took to work again after the last heal. Times without any requests do not count.
-  struct Recovery {
-    /// The time until the first success, of reads or of writes, whichever took longer.
-    var served: Nanoseconds?
-    /// How long reads or writes were tried without any success until the run ended.
-    var waiting: Nanoseconds?
-    /// When the first request was made of the kind that took longer.
-    var since = Instant.zero
-  }
-
-  /// Both times are nil if no request needed the group.
-  func recovery(of kinds: Scenario.Operations = .all) -> Recovery {
-    var recovery = Recovery()
-    guard let heal = lastHeal else { return recovery }
-    let operations = self.operations.filter {
-      !$0.isLocal && $0.ended > heal && kinds.contains($0.name.description)
-    }
-    for isRead in [false, true] {
-      let asked = operations.filter { ($0.name == Self.get) == isRead }
-      guard asked.contains(where: { $0.invoked >= heal }) else { continue }
-      // An operation that was invoked before the heal may also have taken effect before it.
-      let success = asked.firstIndex { $0.outcome == .ok && $0.invoked >= heal }
-      let tried = trials(asked[...(success ?? asked.count - 1)], since: heal)
-      let time = tried.reduce(.zero) { $0 + ($1.upperBound - $1.lowerBound) }
-      if time >= max(recovery.served ?? .zero, recovery.waiting ?? .zero) {
-        recovery.since = tried.last?.lowerBound ?? heal
-      }
-      if success != nil {
-        recovery.served = max(recovery.served ?? .zero, time)
-      } else {
-        recovery.waiting = max(recovery.waiting ?? .zero, time)
-      }
-    }
-    return recovery
-  }
-
-  /// The time from which recovery is measured, if it took longer than `bound`; nil otherwise.
-  func missed(_ bound: Nanoseconds, of kinds: Scenario.Operations) -> Instant? {
-    let recovery = recovery(of: kinds)
-    return max(recovery.served ?? .zero, recovery.waiting ?? .zero) > bound ? recovery.since : nil
   }
 }

@@ -11,6 +11,8 @@ struct ExpectationEvaluator {
   /// nil if the program repairs no faults.
   let healing: HealingReport?
   let violations: [Violation]
+  /// Whether a limit of Faultline has kept a process from going on.
+  let hasMetLimit: Bool
   let figures: [Figures]
   /// The items that had to spread to all nodes, and those of them that `liveNodes` must have received.
   let spreads: [Spread]
@@ -34,7 +36,7 @@ struct ExpectationEvaluator {
   /// inconclusive.
   func findings(stoppedAt end: Instant) -> [Finding] {
     clients.scenario.expectations.map { expectation in
-      if case .safety = expectation { return safety }
+      if case .safety = expectation, !hasMetLimit || !violations.isEmpty { return safety }
       return Finding(
         name: expectation.name, outcome: .inconclusive, detail: "not judged: the run ended at \(text(end - .zero))")
     }
@@ -94,12 +96,50 @@ struct ExpectationEvaluator {
                 + "current values, such as `stale`"
               : "not checked: no read succeeded, and writes alone are always linearizable")
       }
+      if let unread = unreadFault { return found(.inconclusive, unread) }
       let but =
         left > 0 ? "; not checked: \(HumanFormat.count(UInt64(left), "read")) in weaker modes such as `stale`" : ""
       return found(.held, "the history is linearizable\(but)")
     case .violated(let explanation)?: return found(.violated, explanation.sentence)
     case .inconclusive?, nil: return found(.inconclusive, "the linearizability check used up its budget")
     }
+  }
+
+  /// The kinds of faults that can lose what a node has stored.
+  private static let losingFaults = ["crash", "power", "wipe", "restart", "rolling_restart", "damage"]
+
+  /// Says so if the history could not show what the last fault of these kinds has lost; nil if it could.
+  private var unreadFault: String? {
+    let nodes = clients.scenario.cluster.nodes.count
+    let losses = clients.recording.faults.flatMap(\.occurrences).filter { occurrence in
+      Self.losingFaults.contains(occurrence.action?.kind ?? "") && occurrence.hosts.contains { $0.index < nodes }
+    }
+    guard let last = losses.max(by: { ($0.until ?? .never, $0.from) < ($1.until ?? .never, $1.from) }),
+      let kind = last.action?.kind, let begin = losses.map(\.from).max()?.nanoseconds
+    else { return nil }
+    let written = Set(
+      history.operations.lazy.filter { $0.function != .read && $0.outcome == .ok && $0.call < begin }.map(\.key))
+    let reads = history.operations.filter {
+      $0.call >= begin && written.contains($0.key) && $0.promise == .linearizable
+        && [.read, .cas].contains($0.function)
+    }
+    let back = (last.until ?? .never).nanoseconds
+    // Simulated nodes have invariants for their disks. What a real one has lost no longer shows once it is overwritten.
+    let overwrites = history.operations.filter {
+      clients.scenario.cluster.program.kind.usesRealProcesses && $0.call >= back && $0.outcome == .ok
+        && [.write, .delete].contains($0.function)
+    }
+    let overwrittenAt = Dictionary(overwrites.map { ($0.key, $0.end) }, uniquingKeysWith: min)
+    let answered = reads.filter {
+      ($0.outcome == .ok || $0.outcome == .mismatch) && $0.call < overwrittenAt[$0.key] ?? .max
+    }
+    // What a node has lost shows once it is back. Before that, the other nodes have to answer for all keys.
+    let isReadAfterwards = answered.contains { $0.call >= back }
+    let askedMeanwhile = reads.filter { $0.call < back }.map(\.key)
+    let isReadMeanwhile = !answered.isEmpty && Set(answered.map(\.key)).isSuperset(of: askedMeanwhile)
+    guard !written.isEmpty, !isReadAfterwards, !isReadMeanwhile else { return nil }
+    return "the fault “\(kind)” at \(HumanFormat.moment(last.from.nanoseconds)) was not judged: it can lose data, "
+      + "and what was written before it was not read after it"
   }
 
   private func session(_ guarantee: SessionGuarantee) -> Finding {
@@ -122,47 +162,7 @@ struct ExpectationEvaluator {
     }
   }
 
-  private func text(_ duration: Nanoseconds) -> String { HumanFormat.duration(duration.count) }
-
-  private func recovers(within bound: Nanoseconds, _ kinds: Scenario.Operations) -> Finding {
-    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: "recovers", outcome: outcome, detail: detail)
-    }
-    guard let heal = clients.lastHeal else {
-      return found(.inconclusive, "a fault was still active when the run ended")
-    }
-    let recovery = clients.recovery(of: kinds)
-    let noOperation = "no operation" + (kinds == .all ? "" : " (\(kinds.rawValue))")
-    let since =
-      recovery.since - heal >= ClientMeasures.shortestOutage ? "the first request that followed \(healed)" : healed
-    if let waited = recovery.waiting, waited > bound {
-      let what =
-        recovery.served == nil ? noOperation : "reads or writes are still unavailable: no operation of one kind"
-      return missed("\(what) succeeded in the \(text(waited)) after \(since)")
-    }
-    if let time = recovery.served, recovery.waiting == nil || time > bound {
-      let words = time <= bound ? "within" : "expected within"
-      let detail = "\(text(time)) after \(since), \(words) \(text(bound))"
-      return time <= bound ? found(.held, detail) : missed(detail)
-    }
-    guard let waited = recovery.waiting else {
-      return found(.inconclusive, "\(noOperation) that needs the group was invoked after \(healed)")
-    }
-    return found(
-      .inconclusive,
-      "not judged: \(noOperation) succeeded, but clients tried for only \(text(waited)) after \(since)")
-
-    func missed(_ detail: String) -> Finding {
-      guard let stall else { return found(.violated, detail) }
-      return found(stall.isExcused ? .inconclusive : .violated, "\(detail): \(stall.sentence)")
-    }
-  }
-
-  private var healed: String {
-    guard let core else { return clients.hadFaults ? "the last heal" : "the start (no fault was injected)" }
-    let names = core.map { clients.recording.processes[$0] }
-    return core.count <= 8 ? "the core, \(names.listed), healed" : "a core of \(core.count) nodes healed"
-  }
+  func text(_ duration: Nanoseconds) -> String { HumanFormat.duration(duration.count) }
 
   private func converges(within bound: Nanoseconds) -> Finding {
     func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
@@ -245,6 +245,12 @@ struct ExpectationEvaluator {
       Finding(name: name, outcome: outcome, detail: detail)
     }
     let observed = figures.first { $0.measure == bound.measure }
+    let isKept = observed?.range(bound.statistic).map { $0.upperBound <= limit } ?? true
+    if bound.measure == .unavailability, bound.direction == .atMost, isKept, let pause = unobserved(beyond: bound) {
+      return found(
+        .inconclusive,
+        "not judged: clients paused for \(text(pause)) during a fault, expected at most \(bound.text(limit))")
+    }
     guard let observed, let range = observed.range(bound.statistic) else {
       // The service was used and had no outage of at least `shortestOutage`, so a limit of at least that length was
       // kept.
@@ -252,25 +258,47 @@ struct ExpectationEvaluator {
       if bound.measure == .unavailability, bound.direction == .atMost, limit >= Double(shortest.count),
         figures.contains(where: { $0.measure == .availability && $0.count > 0 })
       {
-        return found(
-          .held, "always below \(HumanFormat.duration(shortest.count)), expected at most \(bound.text(limit))")
+        let seen =
+          observed?.resolution.map { "no outage was seen, and clients paused for up to \(bound.text($0))" }
+          ?? "always below \(text(shortest))"
+        return found(.held, "\(seen), expected at most \(bound.text(limit))")
       }
       return found(.inconclusive, "nothing was observed")
     }
     let (least, greatest) = (range.lowerBound, range.upperBound)
     let isMost = bound.direction == .atMost
-    let outcome: Finding.Outcome =
+    var outcome: Finding.Outcome =
       if isMost ? greatest <= limit : least >= limit { .held } else if isMost ? least > limit : greatest < limit {
         .violated
       } else { .inconclusive }
     let statistic = bound.measure.unit == .duration ? "\(bound.statistic.rawValue) " : ""
-    let value = HumanFormat.figure(least, unit: bound.measure.unit.rawValue, besides: limit)
-    let left = HumanFormat.count(UInt64(observed.unfinished.count))
-    let so =
-      least == greatest
-      ? "" : " or more (\(left) of \(observed.count + observed.unfinished.count) had not ended when the run did)"
+    let shown = observed.unfinished.isEmpty ? greatest : least
+    let value = HumanFormat.figure(shown, unit: bound.measure.unit.rawValue, besides: limit)
+    var so = ""
+    if !observed.unfinished.isEmpty, least < greatest {
+      let left = HumanFormat.count(UInt64(observed.unfinished.count))
+      so = " or more (\(left) of \(observed.count + observed.unfinished.count) had not ended when the run did)"
+    } else if least < greatest {
+      so = " (at least \(bound.text(least)) at this rate of operations)"
+    }
+    if bound.measure == .unavailability, isMost, outcome == .held, hasOpenOutage(of: bound.operations) {
+      outcome = .inconclusive
+      so = " or more (the last outage had not ended when the clients stopped)"
+    }
     return found(
       outcome, "\(statistic)\(value)\(so), expected \(isMost ? "at most" : "at least") \(bound.text(limit))")
+  }
+
+  /// A pause of real clients in which an outage beyond the bound would have gone unnoticed; nil if there is none.
+  private func unobserved(beyond bound: Scenario.MeasureBound) -> Nanoseconds? {
+    guard clients.scenario.cluster.program.kind.usesRealProcesses else { return nil }
+    let pause = clients.longestUnobserved(
+      clients.operations.filter { bound.operations.contains($0.name.description) })
+    return Double(pause.count) > bound.bound.number ? pause : nil
+  }
+
+  private func hasOpenOutage(of kinds: Scenario.Operations) -> Bool {
+    clients.outages(of: clients.operations.filter { kinds.contains($0.name.description) }).contains(where: \.isOpen)
   }
 }
 

@@ -66,7 +66,7 @@ extension RunResult {
     guard let heal = clients.lastHeal, let (bound, _) = scenario.recovery else { return "" }
     let last: Instant = heal + bound
     let isAsked = clients.operations.contains { heal <= $0.invoked && $0.invoked <= last }
-    return (missed.detail.hasPrefix("no operation") ? "never" : "late") + (isAsked ? "" : ", no request in time")
+    return (missed.detail.hasPrefix("no ") ? "never" : "late") + (isAsked ? "" : ", no request in time")
       + (clients.hadFaults ? "" : ", without a fault")
   }
 }

@@ -24,7 +24,8 @@ extension Run {
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> (trace: EventTrace, end: Checkpoint)?
     where J.Watched == P {
       while true {
-        let stop = J.run(&simulation, until: end, budget: min(Tape.slice, budget - simulation.events))
+        let left = min(simulation.eventsBetweenLooks, budget - simulation.events)
+        let stop = J.run(&simulation, until: end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
         guard progress(Progress(checkpoint)) else { return nil }
         if stop != .budget || simulation.events >= budget { return (simulation.eventTrace(), checkpoint) }

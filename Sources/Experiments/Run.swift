@@ -22,6 +22,10 @@ package struct Run: Sendable {
   /// Two billion events take hours of real time, so ordinary runs do not reach this limit.
   package static let standardBudget: UInt64 = 2_000_000_000
 
+  /// The maximum number of events for which a page is drawn without being requested. For longer runs it takes seconds
+  /// and hundreds of megabytes.
+  package static let mostDrawnEvents: UInt64 = 1_500_000
+
   package init(
     _ scenario: Scenario, seed: UInt64? = nil, telemetry: TelemetryPlan? = nil, budget: UInt64 = Run.standardBudget,
     digests: Bool = true, coverage: Bool = false
@@ -59,16 +63,22 @@ package struct Run: Sendable {
   package struct Interrupted: Error { package init() {} }
 
   /// - Parameters:
-  ///   - progress: called after every `Tape.slice` events and at the end; returns false to stop the run.
+  ///   - isDrawn: whether a page may be drawn. Real processes then record its trace in this pass, because they are slow
+  ///     and have side effects. Simulated programs are run again if the page is needed.
+  ///   - progress: called at least every `Tape.slice` events and at the end; returns false to stop the run.
   ///   - log: receives the event log as it grows; nil if it is not needed.
+  ///   - output: receives the lines that real processes write, as they do.
   /// - Throws: `Interrupted` if `progress` returned false.
   package func perform(
-    progress: @escaping (Progress) -> Bool = { _ in true }, log: (([LogEntry]) -> Void)? = nil
+    isDrawn: Bool = false, progress: @escaping (Progress) -> Bool = { _ in true },
+    log: (([LogEntry]) -> Void)? = nil, output: (([ProcessOutput.Line]) -> Void)? = nil
   ) throws(Interrupted) -> RunResult {
-    let performance = Performance(run: self, log: log, progress: progress)
+    let traces = isDrawn && scenario.cluster.program.kind.usesRealProcesses
+    let recording: EventRecording = log == nil ? (traces ? .trace : .nothing) : (traces ? .logAndTrace : .log)
+    let performance = Performance(run: self, traces: traces, log: log, output: output, progress: progress)
     guard
       let result = scenario.simulate(
-        seed: seed, telemetry, digests: digests, eventRecording: log == nil ? .nothing : .log, for: performance)
+        seed: seed, telemetry, digests: digests, eventRecording: recording, for: performance)
     else { throw Interrupted() }
     return result
   }
@@ -76,27 +86,39 @@ package struct Run: Sendable {
   /// Runs a simulation from its first event to its result. The outcome is nil if the caller stopped it.
   private struct Performance: SimulationVisitor {
     let run: Run
+    let traces: Bool
     let log: (([LogEntry]) -> Void)?
+    let output: (([ProcessOutput.Line]) -> Void)?
     let progress: (Progress) -> Bool
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> RunResult? where J.Watched == P {
       let end = Instant.zero + run.scenario.duration
       var tape = TapeRecorder()
       var states = AbstractStates(nodes: run.scenario.cluster.nodes.count)
+      var passedLines = 0
       while true {
-        let left = min(Tape.slice, run.budget - simulation.events)
+        let left = min(simulation.eventsBetweenLooks, run.budget - simulation.events)
         let stop =
           run.coverage
           ? states.run(&simulation, until: end, budget: left) : J.run(&simulation, until: end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
         if stop == .budget { tape.record(checkpoint) }
-        if let log { log(simulation.takeLog()) }
-        guard progress(Progress(checkpoint)) else { return nil }
-        if stop != .budget || simulation.events >= run.budget {
-          return run.result(simulation, stop, checkpoints: tape.checkpoints, states: states.hashes) {
-            progress(Progress(checkpoint))
-          }
+        let lines = Array(simulation.checker.processes?.output.lines[passedLines...] ?? [])
+        passedLines += lines.count
+        if !lines.isEmpty { output?(lines) }
+        if let log {
+          let written = lines.map { LogEntry($0, of: simulation.plan.names[$0.process], in: simulation.events) }
+          log(simulation.takeLog() + written)
         }
+        guard progress(Progress(checkpoint)) else { return nil }
+        let hasTrace = traces && simulation.events <= Run.mostDrawnEvents
+        if traces, !hasTrace { simulation.dropTrace() }
+        guard stop != .budget || simulation.events >= run.budget else { continue }
+        var result = run.result(simulation, stop, checkpoints: tape.checkpoints, states: states.hashes) {
+          progress(Progress(checkpoint))
+        }
+        if hasTrace { result?.recordedTrace = RecordedTrace(events: simulation.eventTrace()) }
+        return result
       }
     }
   }
@@ -132,6 +154,9 @@ package struct Run: Sendable {
     var checker = simulation.checker
     checker.finish(at: simulation.now)
     checker.complete(&recording)
+    let processes = checker.processes
+    if let processes { recording.output = processes.output }
+    let isComplete = stop == .reached && processes?.limit == nil
     let clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now)
     let live = liveNodes(of: simulation)
     let spreads = checker.spreads
@@ -156,25 +181,32 @@ package struct Run: Sendable {
       MarkCount(name: $0.name, count: $0.count?(recording) ?? own[$0] ?? 0)
     }
     var stall: Stall?
-    if stop == .reached, isRepeatable, let (bound, operations) = scenario.recovery,
+    // Real processes are run only once.
+    if isComplete, isRepeatable, processes == nil, let (bound, operations) = scenario.recovery,
       let since = clients.missed(bound, of: operations)
     {
       guard case .read(let found) = self.stall(from: since, to: since + bound, while: goesOn) else { return nil }
       stall = found
     }
     let evaluator = ExpectationEvaluator(
-      clients: clients, healing: healing, violations: violations, figures: figures,
+      clients: clients, healing: healing, violations: violations, hasMetLimit: processes?.limit != nil,
+      figures: figures,
       spreads: spreads, owed: owed, words: J.spreadWords,
       liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, history: history,
       linearizability: linearizability)
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
+    let doubts = isComplete ? (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) : []
+    let shortcomings =
+      processes?.limit.map { [$0] }
+      ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) }
     var result = RunResult(
       scenario: scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
-      findings: stop == .reached ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now),
+      findings: (isComplete ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now)) + shortcomings,
       explanation: explanation, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
-      states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: checker.notRepeatable,
+      states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
+      startedFiles: processes?.startedFiles,
       checkpoints: checkpoints)
     if let remark = companion?.remark, let first = result.findings.firstIndex(where: { $0.outcome != .held }) {
       result.findings[first].detail += " (\(remark))"
@@ -226,6 +258,14 @@ extension Scenario {
   }
 }
 
+/// The trace of a run, if it was recorded while the run went. Watching changes no run, so all traces count as equal.
+package struct RecordedTrace: Hashable, Sendable {
+  package let events: EventTrace
+
+  package static func == (left: RecordedTrace, right: RecordedTrace) -> Bool { true }
+  package func hash(into hasher: inout Hasher) {}
+}
+
 /// The result of a run.
 package struct RunResult: Hashable, Sendable {
   package let scenario: Scenario
@@ -237,7 +277,8 @@ package struct RunResult: Hashable, Sendable {
   package internal(set) var recording: Recording
   /// The violations that the checker found.
   package let violations: [Violation]
-  /// One for each expectation. If the run stopped early, all of them except safety are inconclusive.
+  /// One for each expectation, followed by the limit that real processes have met, or by the doubts about their service. If
+  /// the run stopped early, all expectations except safety are inconclusive.
   package var findings: [Finding]
   /// Why the history is not linearizable; nil if it is, or if that was not checked.
   package let explanation: LinearizabilityExplanation?
@@ -252,8 +293,11 @@ package struct RunResult: Hashable, Sendable {
   package let violatorRole: String
   /// Why a repetition may differ; nil if it cannot.
   package let notRepeatable: String?
+  /// The real paths that may name an executable file or a script of the run; nil without real processes.
+  package let startedFiles: Set<String>?
   /// Intermediate states of the run, for comparison with a replay.
   package let checkpoints: [Checkpoint]
+  package internal(set) var recordedTrace: RecordedTrace?
 
   package var verdict: Verdict {
     if !violations.isEmpty || stop == .stall || findings.contains(where: { $0.outcome == .violated }) {
@@ -265,24 +309,10 @@ package struct RunResult: Hashable, Sendable {
     return .pass
   }
 
-  /// The operations that external programs never served, although clients tried at least 20 times. What such a program
-  /// does with the others proves little.
-  package var neverServed: [String] {
-    guard scenario.cluster.program.kind.usesRealProcesses else { return [] }
-    var tried: [String: Int] = [:]
-    var served: Set<String> = []
-    for event in recording.history {
-      if event.kind == .invoke { tried["\(event.name)", default: 0] += 1 }
-      if event.kind == .outcome(.ok) { served.insert("\(event.name)") }
-    }
-    return tried.filter { $0.value >= 20 && !served.contains($0.key) }.keys.sorted()
-  }
-
   /// Whether the run proves nothing: a timed fault had no effect or was limited by the disk budget, a fixed choice was
   /// never needed, or no operation of the workload succeeded.
   package var isVacuous: Bool {
     if recording.faults.contains(where: \.provesNothing) || !recording.unmadeChoices.isEmpty { return true }
-    if !neverServed.isEmpty { return true }
     let finished = recording.history.contains { $0.kind == .outcome(.ok) }
     return recording.history.isEmpty ? scenario.operationWindow != nil : !finished
   }

@@ -34,9 +34,12 @@ extension RunResult {
     summary.faults = recording.faults
     summary.incidents = incidents
     summary.measures = figures.filter { $0.count > 0 }.map { figures in
-      Measure(
+      var measure = Measure(
         name: figures.measure.name, unit: figures.measure.unit.rawValue, count: UInt64(figures.count),
         values: Statistic.allCases.map { $0.value(of: figures.values) })
+      // An error below a tenth of the figure would only distract.
+      measure.resolution = figures.resolution.flatMap { $0 * 10 >= measure[.max] ? $0 : nil }
+      return measure
     }
     summary.marks = marks.filter { $0.count > 0 }
     if scenario.operationWindow != nil {
@@ -52,12 +55,6 @@ extension RunResult {
     let choices = ScenarioWriter.choices(scenario)
     var found = recording.unmadeChoices.map {
       Finding(name: "choices", outcome: .inconclusive, detail: "the pinned choice \(choices[$0]) was never made")
-    }
-    for name in neverServed {
-      var detail = "no `\(name)` succeeded, so nothing depended on it"
-      let last = recording.history.last { "\($0.name)" == name && $0.kind != .invoke && !$0.isCutShort }
-      if case .text(let error)? = last?.fields.first?.value { detail += "; the last error was: \(error)" }
-      found.append(Finding(name: "operations", outcome: .inconclusive, detail: detail))
     }
     if stop == .budget {
       found.append(

@@ -27,6 +27,11 @@ package struct RunStore: Sendable {
     package let path: String
     package let reason: String
 
+    package init(path: String, reason: String) {
+      self.path = path
+      self.reason = reason
+    }
+
     package var description: String { "\(path): \(reason)" }
   }
 
@@ -45,7 +50,7 @@ package struct RunStore: Sendable {
     "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
     TapeFile.name,
     "scenario.yaml",
-    "linearizability.json", "linearizability.txt", "report.html",
+    "linearizability.json", "linearizability.txt", "report.html", "output.log",
   ]
 
   private static func isOwn(_ name: String) -> Bool {

@@ -230,7 +230,7 @@ extension Scenario {
       return fault
     }
     return changed {
-      $0.cluster.nodes = (1..<$0.cluster.nodes.count).map { "n\($0)" }
+      $0.cluster.nodes = $0.cluster.program.kind.nodeNames(count: $0.cluster.nodes.count - 1)
       if let settings = $0.cluster.program.settings.without(node: node) {
         $0.cluster.program = ProgramChoice(settings)
       }

@@ -21,6 +21,8 @@ extension RunStore {
     omitting omitted: Set<String> = [], adding more: [File] = [],
     while goesOn: @escaping () -> Bool = { true }
   ) throws -> String {
+    var summary = summary
+    summary.machine = summary.machine ?? result.startedFiles.map(Machine.init(hashing:))
     let files = File.all(result, summary) + more
     let page = draws ? [try DrawnRun.file(result, files, while: goesOn)] : []
     let stored = files.filter { !omitted.contains($0.name) }
@@ -70,9 +72,6 @@ extension RunStore.File {
 /// The page of a run, which is stored with its other files.
 package enum DrawnRun {
   package static let name = "report.html"
-  /// The maximum number of events for which a page is drawn without being requested. For longer runs it takes seconds
-  /// and hundreds of megabytes.
-  package static let mostEvents: UInt64 = 1_500_000
 
   /// The path that a report of failures links to: the page in a run's folder, or the folder if it has no page.
   package static func attachment(in folder: String) -> String {
@@ -80,10 +79,11 @@ package enum DrawnRun {
     return FileManager.default.fileExists(atPath: page) ? page : folder
   }
 
-  /// Repeats a run that has just ended, and draws its page.
+  /// Draws the page of a run that has just ended. It repeats the run, unless that has recorded its trace.
   fileprivate static func file(
     _ result: RunResult, _ files: [RunStore.File], while goesOn: @escaping () -> Bool
   ) throws -> RunStore.File {
+    if let trace = result.recordedTrace { return try file(files, .success(trace.events)) }
     let run = Run(result.scenario, seed: result.seed, telemetry: .off)
     guard let (trace, end) = run.trace(progress: { _ in goesOn() }) else { throw Run.Interrupted() }
     return try file(

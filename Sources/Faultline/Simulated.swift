@@ -95,7 +95,7 @@ public final class Simulated: Sendable {
     }
     // The scenario alone does not have the requests and the rules of the test, so that no command could repeat the run.
     let kept = try RunStore(root: folder).keep(
-      result, summary, draws: result.events <= DrawnRun.mostEvents, omitting: ["scenario.yaml", TapeFile.name])
+      result, summary, draws: result.events <= Run.mostDrawnEvents, omitting: ["scenario.yaml", TapeFile.name])
     return DrawnRun.attachment(in: kept)
   }
 }

@@ -111,7 +111,7 @@ struct AlertsCommand: AsyncParsableCommand {
     scenario.telemetry.interval = interval
     func evaluate(_ scenario: Scenario, spans: Bool) throws -> (RunResult, RuleEngine.Evaluation) {
       let run = Run(scenario, seed: planned.seed, telemetry: TelemetryPlan(scenario, spans: spans))
-      let result = try run.perform(progress: display.follow(scenario))
+      let result = try run.perform(isDrawn: spans, progress: display.follow(scenario))
       return (result, try engine.evaluate(result.telemetry, every: interval))
     }
     let start = ContinuousClock.now
@@ -120,7 +120,7 @@ struct AlertsCommand: AsyncParsableCommand {
       let summary = result.summary(
         version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
       let alerts = RunStore.File(FiringAlert.file, JSONText.document(evaluation.firings.map(\.alert), .indented))
-      let folder = try store.keep(result, summary, draws: result.events <= DrawnRun.mostEvents, adding: [alerts]) {
+      let folder = try store.keep(result, summary, draws: result.events <= Run.mostDrawnEvents, adding: [alerts]) {
         !Interruption.isRequested
       }
       display.clear()

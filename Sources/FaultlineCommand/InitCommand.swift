@@ -63,7 +63,7 @@ struct InitCommand: ParsableCommand {
       $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-"
     }
     let name = String(letters.drop { $0 == "-" }.prefix(64))
-    var words = command.map { Self.relative($0, to: file.deletingLastPathComponent()) }
+    var words = command.map { Self.relative($0, to: file.deletingLastPathComponent().path) }
     // A program without a slash would be looked for in the PATH.
     if words[0] != command[0] || command[0].contains("/"), !words[0].contains("/") { words[0] = "./\(words[0])" }
     return """
@@ -109,13 +109,8 @@ struct InitCommand: ParsableCommand {
   }
 
   /// The path of an existing file as seen from a folder; any other word is unchanged.
-  private static func relative(_ word: String, to folder: URL) -> String {
+  private static func relative(_ word: String, to folder: String) -> String {
     guard !word.isEmpty, !word.hasPrefix("/"), FileManager.default.fileExists(atPath: word) else { return word }
-    let (from, to) = (
-      folder.standardizedFileURL.pathComponents, URL(fileURLWithPath: word).standardizedFileURL.pathComponents
-    )
-    let common = zip(from, to).prefix { $0 == $1 }.count
-    let parts = Array(repeating: "..", count: from.count - common) + to.dropFirst(common)
-    return parts.joined(separator: "/")
+    return relativePath(word, from: folder)
   }
 }

@@ -58,8 +58,11 @@ struct ReplayCommand: AsyncParsableCommand {
     // A changed run is another one, to which the tape does not apply.
     var follower = folder.hasOtherChoices ? nil : TapeFollower(folder.tape)
     let result = try? run.perform(
-      progress: { follower?.follows($0) != false && !Interruption.isRequested }, log: log)
+      isDrawn: folder.hasOtherChoices, progress: { follower?.follows($0) != false && !Interruption.isRequested },
+      log: log)
     if let result { _ = follower?.ends(result) }
+    // An interruption changes what real processes do.
+    if Interruption.isRequested { throw ExitCode.interrupted }
     if let drift = follower?.drift { throw Self.error(drift, folder) }
     guard let result else { throw ExitCode.interrupted }
     try finish(result, folder, start.elapsed)
@@ -85,10 +88,7 @@ struct ReplayCommand: AsyncParsableCommand {
           + "which acts differently \(from)")
     }
     guard !folder.scenario.cluster.program.kind.usesRealProcesses else {
-      return CommandError(
-        .badInput,
-        "\(folder.path): cannot be repeated: the program of its nodes, or something that it depends on, has changed since"
-      )
+      return errorOfRealProcesses(folder, from: from)
     }
     let other = Version.isExact ? "" : "; another build of version \(Version.current) may have made it"
     return CommandError(
@@ -96,6 +96,20 @@ struct ReplayCommand: AsyncParsableCommand {
       "\(folder.path): the run left its tape: all is the same \(drift.after == nil ? "nowhere" : "up to there"), \(from); "
         + "by event \(drift.by.events) at \(HumanFormat.moment(drift.by.at.nanoseconds)) expected "
         + "\(drift.by.digest.hexadecimal), found \(drift.found.hexadecimal)\(other)")
+  }
+
+  private static func errorOfRealProcesses(_ folder: RunFolder, from: String) -> CommandError {
+    let summary = try? RunSummary(json: RunFolder.file("summary.json", of: folder.path).bytes)
+    let changes = summary?.machine.map { $0.differences(to: Machine(hashing: $0.executables.map(\.path))) } ?? []
+    guard changes.isEmpty else {
+      return CommandError(.badInput, "\(folder.path): cannot be repeated: \(changes.joined(separator: "; "))")
+    }
+    let same =
+      summary?.machine == nil ? "" : ", although the executables, the kernel and the processor are the same"
+    return CommandError(
+      ExitCode(Verdict.nondeterminism.exitCode),
+      "\(folder.path): the run differs \(from)\(same). A library or another file that it reads has changed, or its "
+        + "programs do not repeat; 'faultline run --twice' shows where two runs differ")
   }
 
   private func finish(_ result: RunResult, _ folder: RunFolder, _ wall: Nanoseconds) throws {

@@ -5,6 +5,7 @@ import Foundation
 import Outcomes
 import Primitives
 import Reports
+import Synchronization
 import World
 
 /// Performs runs on several cores, stores their files, shows the results in order, and exits with the code of the worst
@@ -31,10 +32,16 @@ struct Runner {
     announce()
     let display = ProgressDisplay(isOn: !command.quiet, runs: UInt64(runs.count))
     var summaries: [RunSummary] = []
+    // A run can end before an earlier one, which may then be interrupted.
+    let finished = FinishedRuns()
     do {
       defer { display.clear() }
       try await inOrder(count: runs.count, jobs: command.jobs.count) { index in
-        Result { try perform(runs[index], twin?[index], display) }
+        Result {
+          let summary = try perform(runs[index], twin?[index], display)
+          finished.summaries.withLock { $0[index] = summary }
+          return summary
+        }
       } take: { _, result in
         summaries.append(try result.get())
         display.clear()
@@ -42,18 +49,27 @@ struct Runner {
       }
     } catch {
       guard Interruption.isRequested else { throw error }
-      let (style, width) = page
-      // The line about the interruption matters more than a failure to write the others.
-      try? say(SummaryText.failuresText(summaries, style: style, width: width))
-      Terminal.tell(
-        "Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")); the others left nothing.\n"
-      )
+      try endEarly(with: finished.summaries.withLock { $0.sorted { $0.key < $1.key }.map(\.value) })
       throw ExitCode.interrupted
     }
     if let twin, !command.quiet, twin.map(\.digest) == summaries.map(\.digest) {
       Terminal.tell("A second process had the same \(runs.count == 1 ? "digest" : "digests").\n")
     }
     try finish(summaries)
+  }
+
+  private final class FinishedRuns: Sendable {
+    /// By the index of the run.
+    let summaries = Mutex<[Int: RunSummary]>([:])
+  }
+
+  private func endEarly(with summaries: [RunSummary]) throws {
+    let (style, width) = page
+    // The line about the interruption matters more than a failure to write the others.
+    try? say(SummaryText.failuresText(summaries, style: style, width: width))
+    tellWhatMayNotRepeat(summaries)
+    Terminal.tell("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
+    if let junit = command.junit { try report(summaries, to: junit) }
   }
 
   // MARK: One run
@@ -65,25 +81,29 @@ struct Runner {
     let plan = TelemetryPlan(
       scenario, spans: !command.noTrace && store != nil, metrics: !command.noMetrics && store != nil)
     let start = ContinuousClock.now
-    let result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
-      progress: display.follow(scenario), log: log)
+    let output = try growingOutput(of: planned)
+    let result: RunResult
+    do {
+      result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
+        isDrawn: store != nil && !command.noReport, progress: display.follow(scenario), log: log,
+        output: output?.append)
+    } catch {
+      display.clear()
+      if let output { Terminal.tell("\(output.path) has the output up to the interruption.\n") }
+      throw error
+    }
     var summary = result.summary(
       version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings))
     summary.file = planned.file.path
     if let other, other.digest != summary.digest {
-      if scenario.cluster.program.kind.usesRealProcesses {
-        // The fault is with the program or the machine, and the judgment of this run is valid.
-        summary.notRepeatable = "two processes gave the digests \(summary.digest) and \(other.digest)"
-      } else {
-        summary.verdict = .nondeterminism
-        summary.otherDigest = other.digest
-      }
+      summary.verdict = .nondeterminism
+      summary.otherDigest = other.digest
       display.clear()
       try Twin.tellParting(
         of: planned, settings: settings, after: other.lastCommonEvent(with: Twin.Trail(result)))
     }
     if let store, keepsPasses || summary.verdict != .pass {
-      let isLong = result.events > DrawnRun.mostEvents
+      let isLong = result.events > Run.mostDrawnEvents
       if !command.noReport, isLong, !command.quiet {
         display.clear()
         Terminal.tell(
@@ -94,8 +114,20 @@ struct Runner {
         result, summary, draws: !command.noReport && !isLong, gzips: command.gzip,
         while: { !Interruption.isRequested })
     }
+    output?.remove()
     display.finishRun(summary.verdict)
     return summary
+  }
+
+  /// nil if the run has no real processes, or keeps no files.
+  private func growingOutput(of planned: PlannedRun) throws -> GrowingOutput? {
+    let scenario = planned.file.scenario
+    guard let store, scenario.cluster.program.kind.usesRealProcesses else { return nil }
+    guard !Interruption.isRequested else { throw Run.Interrupted() }
+    let output = try GrowingOutput(
+      in: store, scenario: scenario.name, seed: planned.seed, processes: scenario.processNames)
+    if runs.count == 1, !command.quiet { Terminal.tell("Until the run ends, its output is in \(output.path)\n") }
+    return output
   }
 
   // MARK: Showing
@@ -136,10 +168,19 @@ struct Runner {
       : summaries.count == 1
         ? SummaryText.text(summaries[0], style: style, width: width)
         : SummaryText.sweepText(summaries, doubts: doubts, style: style, width: width)
+    if command.quiet || summaries.count > 1 { tellWhatMayNotRepeat(summaries) }
     try say(text)
     if let junit = command.junit { try report(summaries, to: junit) }
     let worst = min(summaries.map(\.verdict).min() ?? .pass, doubts.isEmpty ? .pass : .inconclusive)
     if worst != .pass { throw ExitCode(worst.exitCode) }
+  }
+
+  /// One warning for each scenario, because the sentences of runs that pass are not shown.
+  private func tellWhatMayNotRepeat(_ summaries: [RunSummary]) {
+    for own in byFile(summaries) {
+      guard let reason = own.lazy.compactMap(\.notRepeatable).first else { continue }
+      Terminal.tell("warning: \(own[0].scenario) may not be repeatable, because \(reason)\n")
+    }
   }
 
   private func report(_ summaries: [RunSummary], to path: String) throws {
@@ -157,7 +198,9 @@ struct Runner {
   }
 
   private func byFile(_ summaries: [RunSummary]) -> [[RunSummary]] {
-    stride(from: 0, to: summaries.count, by: runsPerFile).map {
+    // After an interruption, any runs may be missing.
+    guard summaries.count == runs.count else { return summaries.grouped(by: \.file).map(\.elements) }
+    return stride(from: 0, to: summaries.count, by: runsPerFile).map {
       Array(summaries[$0..<min($0 + runsPerFile, summaries.count)])
     }
   }

@@ -77,7 +77,10 @@ struct ShrinkCommand: ParsableCommand {
     let sentence = sentence(of: shrinker.best)
     let command = Invocation.command(["run", file])
     let head = story(shrinker, scenario.name, seed, start.elapsed) + ["", command]
-    let smallest = ScenarioWriter.brief(shrinker.scenario.named(scenario.name), comments: [sentence, ""] + head)
+    try OutputFile.prepare(file)
+    let smallest = ScenarioWriter.brief(
+      shrinker.scenario.named(scenario.name), comments: [sentence, ""] + head,
+      in: URL(fileURLWithPath: file).deletingLastPathComponent().path)
     try OutputFile.write(smallest.utf8, to: file, makesFolder: true, what: "scenario")
     guard !quiet else { return }
     let report =
@@ -105,10 +108,16 @@ struct ShrinkCommand: ParsableCommand {
     let keepsNodes =
       cluster.nodes.count > 1
       && cluster.nodes.indices.allSatisfy { cluster.program.settings.without(node: $0) == nil }
+    let type = cluster.program.kind.workloads.first { $0.name == shrinker.scenario.workload?.type }
+    let keepsOperations = type?.isGenerated == false
     let minimal =
-      keepsNodes
-      ? "No single fault or operation can be left out. Leaving out nodes was not tried."
-      : "Nothing can be left out of it: no fault, no operation, no node alone."
+      switch (keepsOperations, keepsNodes) {
+      case (false, false): "Nothing can be left out of it: no fault, no operation, no node alone."
+      case (false, true): "No single fault or operation can be left out. Leaving out nodes was not tried."
+      case (true, _):
+        "No single fault can be left out. Leaving out operations\(keepsNodes ? " or nodes" : "") was not tried, "
+          + "because the clients choose their own."
+      }
     let end =
       shrinker.isMinimal
       ? minimal

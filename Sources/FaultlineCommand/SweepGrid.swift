@@ -43,6 +43,9 @@ struct SweepGrid {
     var places: [String: String] = [:]
     for (file, points, impossible) in files {
       try (impossible ?? file.scenario).requireMachine(file.path)
+      if let reason = file.scenario.cluster.program.settings.realTimeReason {
+        Terminal.tell("warning: \(file.path) runs in real time and cannot be repeated, because \(reason)\n")
+      }
       let name = file.scenario.name
       if let other = places[name] {
         throw CommandError(

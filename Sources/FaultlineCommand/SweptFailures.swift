@@ -40,10 +40,10 @@ struct SweptFailures {
         let run = Run(
           try ScenarioReader.read(text: text, file: group.scenario), seed: UInt64(clamping: group.seed))
         let start = ContinuousClock.now
-        let result = try run.perform(progress: { _ in !Interruption.isRequested })
+        let result = try run.perform(isDrawn: true, progress: { _ in !Interruption.isRequested })
         let summary = result.summary(version: Version.current, wall: start.elapsed, replay: group.replay)
         _ = try store.keep(
-          result, summary, draws: result.events <= DrawnRun.mostEvents,
+          result, summary, draws: result.events <= Run.mostDrawnEvents,
           while: { !Interruption.isRequested })
       }
     } catch {

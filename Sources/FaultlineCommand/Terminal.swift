@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import Processes
 import Reports
 import Synchronization
 
@@ -44,18 +45,26 @@ package enum Terminal {
 
 /// Whether the user has pressed Ctrl-C.
 package enum Interruption {
-  private static let requested = Atomic<Bool>(false)
+  /// The millisecond of the monotonic clock in which the first signal came; 0 if none has.
+  private static let requestedAt = Atomic<Int>(0)
 
-  package static var isRequested: Bool { requested.load(ordering: .relaxed) }
+  package static var isRequested: Bool { requestedAt.load(ordering: .relaxed) != 0 }
 
-  /// From now on, SIGINT, SIGTERM and SIGHUP request a clean end. A second signal ends the process at once.
+  /// From now on, SIGINT, SIGTERM and SIGHUP request a clean end. A later signal ends the process at once. One that follows
+  /// immediately does not, because `timeout` signals both the process and its group.
   package static func listen() {
     // Under nohup, SIGHUP stays ignored.
     let ignoresHangup = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
     for number in [SIGINT, SIGTERM] + (ignoresHangup ? [] : [SIGHUP]) {
       signal(number) { number in
-        Interruption.requested.store(true, ordering: .relaxed)
+        var time = timespec()
+        clock_gettime(CLOCK_MONOTONIC, &time)
+        let now = time.tv_sec * 1_000 + time.tv_nsec / 1_000_000
+        let first = Interruption.requestedAt.compareExchange(expected: 0, desired: now, ordering: .relaxed)
+        VirtualMachine.abandonRuns()
+        guard !first.exchanged, now - first.original > 100 else { return }
         signal(number, SIG_DFL)
+        raise(number)
       }
     }
   }

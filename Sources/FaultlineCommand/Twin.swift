@@ -60,8 +60,11 @@ enum Twin {
       }
       var trails: [Trail] = []
       while let line = twin.nextLine() { trails.append(Trail(line)) }
-      guard let status = twin.wait().status, status == 0 else {
-        if Interruption.isRequested { throw ExitCode.interrupted }
+      if Interruption.isRequested {
+        twin.end()
+        throw ExitCode.interrupted
+      }
+      guard twin.wait().status == 0 else {
         throw CommandError(.internalError, "--twice: the second process failed")
       }
       return trails
@@ -72,6 +75,7 @@ enum Twin {
   /// Finds the first difference between two repetitions of a nondeterministic run, and prints it.
   static func tellParting(of run: PlannedRun, settings: [String], after event: UInt64) throws {
     let parting = try parting(of: run, settings: settings, after: event)
+    if Interruption.isRequested { throw Run.Interrupted() }
     let found =
       parting.map { "two processes part here (the digests are the run's and the process's).\n\($0)" }
       ?? "it did not happen again in \(attempts) pairs of processes.\n"
@@ -104,9 +108,8 @@ enum Twin {
       while true {
         let (first, second) = (pair.0.nextLine(), pair.1.nextLine())
         guard first == second else {
-          let end = "the run is over"
-          return common.map { "    both  \($0)\n" }.joined()
-            + "   first  \(first ?? end)\n  second  \(second ?? end)\n"
+          let lines = Self.differingText(from: (first, second), of: pair)
+          return common.map { "    both  \($0.prefix(Self.mostCharacters))\n" }.joined() + Self.text(of: lines)
         }
         guard let first else { break }
         common.append(first)
@@ -114,6 +117,34 @@ enum Twin {
       }
     }
     return nil
+  }
+
+  private static let mostCharacters = 200
+
+  /// All lines of an event have its digests, so the first of them differs, whichever is the cause. Returns the lines whose
+  /// texts differ, such as a packet or a line of output; or the given ones, if the event has none.
+  private static func differingText(from start: (String?, String?), of pair: (ChildProcess, ChildProcess))
+    -> (String?, String?)
+  {
+    func text(_ line: String?) -> String? { line?.replacing(#/  \[[0-9a-f ]{33}\]$/#, with: "") }
+    func event(_ line: String?) -> Substring? { line?.firstMatch(of: /#[0-9]+/)?.output }
+    var lines = start
+    while lines.0 != nil, event(lines.0) == event(start.0) || event(lines.1) == event(start.0) {
+      guard text(lines.0) == text(lines.1) else { return lines }
+      lines = (pair.0.nextLine(), pair.1.nextLine())
+    }
+    return start
+  }
+
+  /// Long lines are cut to their beginning and the place where they differ.
+  private static func text(of lines: (String?, String?)) -> String {
+    let (first, second) = (lines.0 ?? "the run is over", lines.1 ?? "the run is over")
+    let common = zip(first, second).prefix { $0 == $1 }.count
+    func cut(_ line: String) -> String {
+      guard common > mostCharacters else { return String(line.prefix(2 * mostCharacters)) }
+      return line.prefix(mostCharacters / 2) + " … " + line.dropFirst(common - 40).prefix(mostCharacters)
+    }
+    return "   first  \(cut(first))\n  second  \(cut(second))\n"
   }
 }
 
@@ -128,9 +159,9 @@ extension ChildProcess {
     }
   }
 
-  /// The next line; nil at the end.
+  /// The next line; nil at the end, or if the user interrupts.
   fileprivate func nextLine() -> String? {
-    if case .text(let line) = line() { line } else { nil }
+    if case .text(let line) = line(isInterrupted: { Interruption.isRequested }) { line } else { nil }
   }
 }
 
@@ -175,7 +206,7 @@ struct TwinCommand: AsyncParsableCommand {
         for entry in entries where entry.event > event {
           if !isPrinted { text += before + "\n" }
           isPrinted = true
-          text += LogText.line(entry, digests: true)
+          text += LogText.line(entry, digests: entry.digests != (0, 0))
         }
         try? Terminal.print(text)
       })

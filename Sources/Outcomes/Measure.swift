@@ -30,6 +30,8 @@ package struct Measure: Hashable, Sendable, Named {
   package var count: UInt64
   /// By `Statistic.index`.
   package var values: [Double]
+  /// By how much an observation may be wrong because clients asked too rarely; nil if that does not matter.
+  package var resolution: Double?
 
   package init(name: String, unit: String, count: UInt64, values: [Double]) {
     self.name = name
@@ -46,6 +48,7 @@ package struct Measure: Hashable, Sendable, Named {
     unit = try json.decode(String.self, forKey: "unit")
     count = try json.decode(UInt64.self, forKey: "count")
     values = try Statistic.allCases.map { try json.decode(Double.self, forKey: NameKey(stringValue: $0.rawValue)) }
+    resolution = try json.decodeIfPresent(Double.self, forKey: "resolution")
   }
 
   package func encode(to encoder: any Encoder) throws {
@@ -54,6 +57,7 @@ package struct Measure: Hashable, Sendable, Named {
     for statistic in Statistic.allCases {
       try json.encode(self[statistic], forKey: NameKey(stringValue: statistic.rawValue))
     }
+    try json.encodeIfPresent(resolution, forKey: "resolution")
     try json.encode(unit, forKey: "unit")
   }
 }

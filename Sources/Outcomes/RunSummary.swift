@@ -138,6 +138,8 @@ package struct RunSummary: Hashable, Sendable {
   package var otherDigest: String?
   /// Why a repetition of the run may differ; nil if it cannot. Only runs with real processes have this.
   package var notRepeatable: String?
+  /// nil unless the nodes are real processes on virtual time.
+  package var machine: Machine?
   /// How real processes ran, such as "5 processes over gRPC"; nil for a simulated run.
   package var live: String?
   package var virtualNS: Int64 = 0

@@ -70,6 +70,11 @@ package struct Finding: Hashable, Sendable, Codable {
     }
   }
 
+  /// The names of findings that belong to no expectation: a limit of Faultline has ended the run, or a part of the cluster
+  /// never served.
+  package static let limit = "limit"
+  package static let service = "service"
+
   /// The expectation's key in a scenario's `expect`, such as `safety`, `recovers` or `leader_changes`.
   package var name: String
   package var outcome: Outcome

@@ -54,7 +54,6 @@ package struct RunPage {
       if !summary.description.isEmpty { html.note("The scenario: \(summary.description)") }
       for sentence in story.why { html.element("p", sentence) }
       if let live = summary.live { html.element("p", "This was a live run in real time: \(live).") }
-      if let reason = summary.notRepeatable { html.element("p", "This run may not be repeatable: \(reason).") }
       let course = story.course
       if !course.isEmpty {
         html.element("h4", "How it came to this")
@@ -143,7 +142,7 @@ package struct RunPage {
       html.element("h2", "Why the history is not linearizable")
       html += """
         <div class="picture" id="order"></div><p class="quiet"><span id="order-note"></span> Bars: operations of \
-        \(explanation.key.isEmpty ? "the object" : "key \(explanation.key)") by client, from call to answer: those that \
+        \(explanation.key.isEmpty ? "the object" : "key \(explanation.key)") with their clients, from call to answer: those that \
         prove it. The line is a linearization of the others before the wrong answer; each takes effect where the line \
         meets its bar. Choose a bar to see its way through the cluster.</p>
         """

@@ -18,29 +18,35 @@ extension RunStory {
     let highlights = record.output.lines.filter(\.isHighlighted).map {
       Turn(at: $0.at.nanoseconds, text: "\(record.processes[$0.process]) logs: \($0.text.prefix(200))")
     }
-    var turns = faultTurns + highlights + roleTurns + linkTurns() + loopTurns
+    var faults = faultTurns.filter { $0.at <= moment }
+    var others = (highlights + roleTurns + linkTurns() + loopTurns).filter { $0.at <= moment }
+    var proof: [Turn] = []
     if let explanation = record.explanation, summary.violations.isEmpty {
       // A history that is not linearizable is explained by operations on its key. Events before the first of these
       // explain nothing, unless a fault was still acting then.
-      let operations = (explanation.order.suffix(Self.longest / 2) + [explanation.operation]).map {
-        Turn(
-          at: $0.call_ns,
-          text: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
+      let earlier = (explanation.order + explanation.around).sorted { $0.call_ns < $1.call_ns }
+      proof = (Self.ends(of: earlier, most: 2 * Self.longest) + [explanation.operation]).map {
+        Turn(at: $0.call_ns, text: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
       }
-      let first = operations.map(\.at).min() ?? 0
+      let first = proof.map(\.at).min() ?? 0
       let begin = record.strikes.filter { $0.from < first && first < $0.until ?? .max }.map(\.from).max() ?? first
-      turns = turns.filter { $0.at >= begin } + operations
+      // The cause may also lie before them, as if a crash had left a replica behind.
+      let recent = faults.filter { $0.at >= begin }
+      faults = recent.isEmpty ? faults.suffix(2) : recent
+      others = others.filter { $0.at >= begin }
     }
-    turns = turns.filter { $0.at <= moment }
-    // At equal times faults come first, because they are the cause.
-    turns = turns.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
+    others = Self.inOrder(others)
     // Pre-votes are relevant only if no election followed them.
-    if let election = turns.lastIndex(where: { $0.text.contains(" leads") || $0.text.contains("stands for") }) {
-      turns = turns.indices.filter { $0 > election || !turns[$0].text.contains("starts a pre-vote") }.map {
-        turns[$0]
+    if let election = others.lastIndex(where: { $0.text.contains(" leads") || $0.text.contains("stands for") }) {
+      others = others.indices.filter { $0 > election || !others[$0].text.contains("starts a pre-vote") }.map {
+        others[$0]
       }
     }
-    turns = Array(turns.suffix(highlights.isEmpty ? Self.longest : 2 * Self.longest))
+    // No amount of other events displaces the faults or the proof. At equal times faults come first, because they are the cause.
+    faults = Self.inOrder(faults).suffix(proof.isEmpty ? Self.longest / 2 : 2 * Self.longest)
+    let room = max(
+      Self.longest / 2, (highlights.isEmpty ? Self.longest : 2 * Self.longest) - faults.count - proof.count)
+    var turns = Self.inOrder(faults + others.suffix(room) + proof)
     for violation in summary.violations.prefix(3) {
       turns.append(
         Turn(at: violation.atNS, text: "\(violation.invariant) is broken"))
@@ -49,6 +55,15 @@ extension RunStory {
   }
 
   private static let longest = 8
+
+  private static func inOrder(_ turns: [Turn]) -> [Turn] {
+    turns.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
+  }
+
+  /// The first and the last elements, if there are too many.
+  private static func ends<Element>(of elements: [Element], most: Int) -> [Element] {
+    elements.count <= most ? elements : elements.prefix(most / 2) + elements.suffix(most / 2)
+  }
 
   /// The sender of the message after which a real process has ended an operation; nil if that is not known.
   private func lastSender(to operation: UInt64) -> String? {

@@ -19,6 +19,18 @@ extension ProcessCommand {
     return [program] + paths.dropFirst()
   }
 
+  /// The inverse of `resolve`: the words as a scenario in `folder` has them, so that it can be used on another machine.
+  package static func portable(_ words: [String], in folder: String) -> [String] {
+    words.enumerated().map { place, word in
+      let name = URL(fileURLWithPath: word).lastPathComponent
+      if place == 0, resolve([name], in: "/dev") == [word] { return name }
+      let isInstalled = (MachineImage.software + ["/etc", "/dev", "/proc"]).contains { word.hasPrefix($0 + "/") }
+      guard word.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: word) else { return word }
+      let path = relativePath(word, from: folder)
+      return place == 0 && !path.contains("/") ? "./" + path : path
+    }
+  }
+
   static func isProgram(_ path: String) -> Bool {
     var isFolder: ObjCBool = false
     return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && !isFolder.boolValue
@@ -37,6 +49,15 @@ extension ProcessCommand {
     for name in ["PATH", "HOME"] { environment[name] = ProcessInfo.processInfo.environment[name] }
     return environment
   }
+}
+
+/// The path that leads from a folder to a file. Both may be relative to the working folder.
+package func relativePath(_ path: String, from folder: String) -> String {
+  let from = absolutePath(folder, in: "").split(separator: "/")
+  let to = absolutePath(path, in: "").split(separator: "/")
+  let common = zip(from, to).prefix { $0 == $1 }.count
+  let parts = Array(repeating: "..", count: from.count - common) + to.dropFirst(common)
+  return parts.isEmpty ? "." : parts.joined(separator: "/")
 }
 
 /// - Parameter folder: what a relative path is relative to; empty for the working folder.

@@ -12,6 +12,12 @@ package protocol HostedProcess: AnyObject {
   func run(monotonic: Int64, wall: Int64) -> ProcessTurn
   /// Why the process cannot go on; nil if it can.
   var end: ProcessEnd? { get }
+  /// The last system call that the program has made and that is not available on virtual time.
+  var refusedCall: RefusedCall? { get }
+  /// Returns the processes of the program that have crashed since the last call.
+  func takeCrashes() -> [ProcessCrash]
+  /// Returns the paths that may name an executable file or a script that has started since the last call.
+  func takeStartedFiles() -> [String]
   /// Returns the lines that the process has written to standard output since the last call.
   func takeLines() -> [[UInt8]]
   /// The same for standard error.
@@ -30,6 +36,8 @@ package struct ProcessCommand: Hashable, Sendable {
   package var isRealTime = false
   /// Whether the seed chooses which thread runs next, so that races between threads can be found.
   package var shufflesThreads: Bool
+  /// The crashes of its processes that are no violation.
+  package var allowedCrashes: [TextPattern] = []
   /// After how many seconds of computing, or of waiting for the kernel, the process counts as hanging.
   package var patience: Int
 
@@ -62,10 +70,11 @@ package enum ProcessEnd: Equatable, CustomStringConvertible {
     switch self {
     case .exited(let code): "ended with exit code \(code)"
     case .killed(let signal): "was ended by signal \(signal) (\(String(cString: strsignal(signal))))"
-    case .computes: "used much processor time without a system call, and may be in an endless loop"
+    case .computes:
+      "used much processor time without a system call: it may be in an endless loop, or wait in a loop for another thread"
     case .blocked(let call):
-      "was blocked in the system call \(call), which cannot wait on virtual time; "
-        + "turn off the feature that waits there, such as a file lock, a named pipe or a System V semaphore"
+      "was blocked in the system call \(call), which cannot wait on virtual time, "
+        + "as for a file lock, a named pipe or a System V semaphore"
     }
   }
 }

@@ -3,7 +3,7 @@ import Foundation
 import Sockets
 
 /// The file system with which an isolated machine starts: the installed software of the real machine, read-only, and empty
-/// folders for everything else.
+/// folders for everything else. All that programs can write is on the simulated disk, except for the temporary folders.
 package struct MachineImage: Sendable {
   /// A real file or folder that programs can read at another path.
   package struct Mount: Sendable {
@@ -16,7 +16,6 @@ package struct MachineImage: Sendable {
     }
   }
 
-  /// The folder on the simulated disk.
   package static let workingFolder = "/data"
   /// The folders that are empty after a loss of power.
   package static let temporaryFolders = ["/tmp", "/run"]
@@ -25,7 +24,7 @@ package struct MachineImage: Sendable {
     "USER": "faultline",
     "LANG": "C.UTF-8", "TZ": "UTC",
   ]
-  private static let software = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/opt", "/nix"]
+  static let software = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/opt", "/nix"]
 
   let name: String
   private let hosts: [(name: String, ip: UInt32)]
@@ -41,7 +40,9 @@ package struct MachineImage: Sendable {
   /// Whether a real folder can be mounted at this path. The others are there already, or belong to the machine itself.
   package static func canMount(at path: String) -> Bool {
     let taken =
-      software + temporaryFolders + [workingFolder, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run"]
+      software + temporaryFolders + [
+        workingFolder, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run", "/var/lock",
+      ]
     return path.hasPrefix("/") && path == absolutePath(path, in: "/") && path != "/"
       && !taken.contains { path.isWithin($0) || $0.isWithin(path) }
   }
@@ -49,10 +50,20 @@ package struct MachineImage: Sendable {
   /// The path of an executable file on the machine; nil if the image has none of this name.
   package func program(_ name: String, searching folders: String) -> String? {
     (name.contains("/") ? [name] : folders.split(separator: ":").map { "\($0)/\(name)" }).first { path in
-      let mount = (mounts + (Self.software + ["/etc"]).map { Mount($0, at: $0) }).first { path.isWithin($0.shown) }
-      return mount.map { ProcessCommand.isProgram($0.real + path.dropFirst($0.shown.count)) } ?? false
+      realPath(of: path).map(ProcessCommand.isProgram) ?? false
     }
   }
+
+  /// Where the real machine has a file that programs see at this path; nil if the path is not in a mounted folder.
+  package func realPath(of shown: String) -> String? {
+    // With `..`, a path could leave its mount.
+    let path = absolutePath(shown, in: "/")
+    let mount = (mounts + (Self.software + ["/etc"]).map { Mount($0, at: $0) }).first { path.isWithin($0.shown) }
+    return mount.map { $0.real + path.dropFirst($0.shown.count) }
+  }
+
+  /// The paths of all entries, relative to the root. They belong to the machine, and no fault of its disk changes them.
+  package var paths: Set<String> { Set(entries.map(\.path)) }
 
   /// A real path of the mounts that does not exist.
   package var missingMount: String? { mounts.first { !FileManager.default.fileExists(atPath: $0.real) }?.real }
@@ -78,7 +89,7 @@ package struct MachineImage: Sendable {
   private static let links: KeyValuePairs = [
     "/dev/fd": "/proc/self/fd", "/dev/stdin": "fd/0", "/dev/stdout": "fd/1", "/dev/stderr": "fd/2",
     "/dev/shm": "/run",
-    "/var/run": "/run", "/var/tmp": "/tmp", "/etc/localtime": "/usr/share/zoneinfo/Etc/UTC",
+    "/var/run": "/run", "/var/lock": "/run", "/etc/localtime": "/usr/share/zoneinfo/Etc/UTC",
   ]
 
   /// In the order in which they are made. Of two entries with the same path, the first one counts.
@@ -97,7 +108,15 @@ package struct MachineImage: Sendable {
     }
     for mount in mounts.sorted(by: { $0.shown < $1.shown })
     where !mounts.contains(where: { mount.shown.hasPrefix($0.shown + "/") }) {
-      add(VT_MOUNT, mount.shown, mount.real)
+      guard Self.isClosedToPrograms(mount.real) else {
+        add(VT_MOUNT, mount.shown, mount.real)
+        continue
+      }
+      add(VT_FOLDER, mount.shown)
+      for name in ((try? manager.contentsOfDirectory(atPath: mount.real)) ?? []).sorted() {
+        let link = try? manager.destinationOfSymbolicLink(atPath: "\(mount.real)/\(name)")
+        add(link == nil ? VT_MOUNT : VT_LINK, "\(mount.shown)/\(name)", link ?? "\(mount.real)/\(name)")
+      }
     }
     for device in ["null", "zero", "full", "random", "urandom"] {
       add(VT_MOUNT, "/dev/\(device)", "/dev/\(device)")
@@ -109,8 +128,17 @@ package struct MachineImage: Sendable {
     for name in ((try? manager.contentsOfDirectory(atPath: "/etc")) ?? []).sorted() {
       add(VT_LINK, "/etc/\(name)", "/.etc/\(name)")
     }
-    for path in [Self.workingFolder, "/var/log", "/var/lib"] + Self.temporaryFolders { add(VT_FOLDER, path) }
+    for path in [Self.workingFolder, "/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
+    for path in Self.temporaryFolders { add(VT_TEMPORARY, path) }
     return entries
+  }
+
+  /// Whether programs could not enter a folder that the scenario gives them, such as one that root has made with `mktemp -d`.
+  /// Its entries are then mounted one by one, and their own permissions count.
+  private static func isClosedToPrograms(_ folder: String) -> Bool {
+    var status = stat()
+    guard geteuid() == 0, stat(folder, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return false }
+    return status.st_mode & 0o005 != 0o005
   }
 }
 

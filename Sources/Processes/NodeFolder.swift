@@ -42,8 +42,8 @@ package final class RunFolder {
   package func errors(of node: String) -> String { "\(path)/\(node).stderr" }
 }
 
-/// The working folder of a process, which survives its restarts. Each sync of a file copies the pages that have changed, so
-/// that a power failure can undo what was not durable.
+/// The files of a node, which survive its restarts. Each sync of a file copies the pages that have changed, so that a power
+/// failure can undo what was not durable. Other file systems that are mounted in the folder are no part of it.
 package final class NodeFolder {
   /// A file as it was at a sync. Pages that are missing consist of zeros.
   private struct Copy {
@@ -57,17 +57,21 @@ package final class NodeFolder {
 
   package let path: String
   private let links: String?
+  private let fixed: Set<String>
   /// By inode, since a file can be renamed.
   private var copies: [UInt64: Copy] = [:]
   /// What each sync has replaced in `copies`, because a sync can fail or be lost. In ascending order of generation.
   private var replaced: ArraySlice<(generation: UInt64, inode: UInt64, size: Int, pages: [(Int, [UInt8]?)])> = []
   private var oldPages = 0
 
-  /// - Parameter links: a folder that gets a link to each file with a copy, so that no other file can get its inode; nil
-  ///   if the file system does not reuse inodes.
-  package init(path: String, links: String? = nil) {
+  /// - Parameters:
+  ///   - links: a folder that gets a link to each file with a copy, so that no other file can get its inode; nil if the
+  ///     file system does not reuse inodes.
+  ///   - fixed: the relative paths of files and folders that are neither restored nor removed.
+  package init(path: String, links: String? = nil, fixed: Set<String> = []) {
     self.path = path
     self.links = links
+    self.fixed = fixed
     for case let folder? in [path, links] where !FileManager.default.fileExists(atPath: folder) {
       try? FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     }
@@ -76,12 +80,12 @@ package final class NodeFolder {
   /// Copies the content of what the process wants to be durable. Generations ascend.
   package func copy(_ sync: ProcessSync, generation: UInt64) {
     guard sync.path.isEmpty else { return copy(sync.path, sync.inode, sync.changed, generation) }
-    Self.eachFile(in: path) { if sync.inode == 0 || sync.inode == $1 { copy($0, $1, 0..<Int.max, generation) } }
+    eachFile { if sync.inode == 0 || sync.inode == $1 { copy($0, $1, 0..<Int.max, generation) } }
   }
 
   /// Makes all files durable as they are, whatever becomes of earlier syncs.
   package func makeDurable() {
-    Self.eachFile(in: path) { copy($0, $1, 0..<Int.max, 0) }
+    eachFile { copy($0, $1, 0..<Int.max, 0) }
     (replaced, oldPages) = ([], 0)
   }
 
@@ -129,7 +133,7 @@ package final class NodeFolder {
       for (number, page) in last.pages { copies[last.inode]?.pages[number] = page }
       oldPages -= replaced.removeLast().pages.count
     }
-    Self.eachFile(in: path) { path, inode in
+    eachFile { path, inode in
       let (copy, file) = (copies[inode] ?? Copy(), open(path, O_WRONLY | O_TRUNC | O_CLOEXEC))
       for (number, page) in copy.pages { pwrite(file, page, page.count, number * Self.pageSize) }
       ftruncate(file, copy.size)
@@ -139,42 +143,59 @@ package final class NodeFolder {
 
   /// Removes all files, as if the disk had been replaced.
   package func wipe() {
-    for case let folder? in [path, links] where Self.isFolder(folder) {
-      Self.eachFile(in: folder, keepsModes: false) { _, _ in }
-      for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [] {
-        try? FileManager.default.removeItem(atPath: folder + "/" + name)
-      }
+    for case let folder? in [path, links] {
+      walk(folder) { path, _ in remove(path) }
     }
     (copies, replaced, oldPages) = ([:], [], 0)
   }
 
-  /// Creates a file directly in the folder.
-  package func create(_ name: String, _ text: String) throws {
-    let file = Self.isFolder(path) ? open("\(path)/\(name)", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600) : -1
-    guard file >= 0 else {
+  /// Creates or replaces a file, and makes it durable. It belongs to the owner of its folder.
+  ///
+  /// - Parameter subfolder: a folder directly in this one, with a slash before its name.
+  package func create(_ name: String, in subfolder: String, _ text: String) throws {
+    // A program could put a link in the place of its folder. For this process, the link would lead to real files.
+    let folder = open(path + subfolder, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+    defer { close(folder) }
+    unlinkat(folder, name, 0)
+    let file = openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+    var status = stat()
+    guard file >= 0, fstat(folder, &status) == 0, fchown(file, status.st_uid, status.st_gid) == 0 else {
       throw ProcessError(description: "cannot create '\(name)': \(String(cString: strerror(errno)))")
     }
-    try FileHandle(fileDescriptor: file, closeOnDealloc: true).write(contentsOf: Array(text.utf8))
+    let handle = FileHandle(fileDescriptor: file, closeOnDealloc: true)
+    try handle.write(contentsOf: Array(text.utf8))
+    fstat(file, &status)
+    copy("\(path)\(subfolder)/\(name)", UInt64(status.st_ino), 0..<Int.max, 0)
+    // No later loss of power undoes this copy.
+    replaced.removeAll { $0.inode == status.st_ino }
+    try handle.close()
   }
 
-  /// A program could put a link in the place of its folder. For this process, the link would lead to real files.
-  private static func isFolder(_ path: String) -> Bool {
-    var status = stat()
-    return lstat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
-  }
-
-  /// Calls `body` with the path and the inode of each regular file. The program may have taken away its own permissions, so
-  /// they are granted meanwhile.
-  private static func eachFile(in path: String, keepsModes: Bool = true, _ body: (String, UInt64) -> Void) {
-    var status = stat()
-    guard lstat(path, &status) == 0, case let kind = status.st_mode & S_IFMT, kind == S_IFREG || kind == S_IFDIR
-    else { return }
-    let mode = status.st_mode | (kind == S_IFDIR ? 0o700 : 0o600)
-    if mode != status.st_mode { chmod(path, mode) }
-    defer { if mode != status.st_mode, keepsModes { chmod(path, status.st_mode) } }
-    guard kind == S_IFDIR else { return body(path, UInt64(status.st_ino)) }
-    for name in (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] {
-      eachFile(in: path + "/" + name, keepsModes: keepsModes, body)
+  /// Calls `body` with the path and the inode of each regular file.
+  private func eachFile(_ body: (String, UInt64) -> Void) {
+    walk(path) { path, status in
+      if status.st_mode & S_IFMT == S_IFREG { body(path, UInt64(status.st_ino)) }
     }
+  }
+
+  /// Calls `body` for everything below a folder that is not fixed, and for each folder after its entries. It follows no link.
+  /// The program may have taken away its own permissions, so they are granted meanwhile.
+  private func walk(_ root: String, _ body: (String, stat) -> Void) {
+    func visit(_ relative: String, on device: dev_t?) {
+      let path = relative.isEmpty ? root : "\(root)/\(relative)"
+      var status = stat()
+      guard lstat(path, &status) == 0, status.st_dev == device ?? status.st_dev else { return }
+      let kind = status.st_mode & S_IFMT
+      let mode = status.st_mode | (kind == S_IFDIR ? 0o700 : kind == S_IFREG ? 0o600 : 0)
+      if mode != status.st_mode { chmod(path, mode) }
+      defer { if mode != status.st_mode { chmod(path, status.st_mode) } }
+      if kind == S_IFDIR {
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] {
+          visit(relative.isEmpty ? name : "\(relative)/\(name)", on: status.st_dev)
+        }
+      }
+      if !relative.isEmpty, !fixed.contains(relative) { body(path, status) }
+    }
+    visit("", on: nil)
   }
 }

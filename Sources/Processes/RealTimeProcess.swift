@@ -27,6 +27,7 @@ package final class RealTimeProcess: HostedProcess {
   private let (input, standardOutput) = (Pipe(), Pipe())
   private let errors: ErrorFile
   private let start: Start
+  private var words: [String]
   private var output = LineBuffer()
   /// What the process has not read yet.
   private var unread: [UInt8] = []
@@ -37,6 +38,7 @@ package final class RealTimeProcess: HostedProcess {
   ///   - errors: the path of the file to which standard error is appended.
   package init(_ command: ProcessCommand, folder: String, errors: String, since start: Start) throws {
     self.start = start
+    words = command.words
     self.errors = try ErrorFile(errors)
     process.executableURL = URL(fileURLWithPath: command.words[0])
     process.arguments = Array(command.words.dropFirst())
@@ -96,6 +98,15 @@ package final class RealTimeProcess: HostedProcess {
   }
 
   package func takeErrors() -> [String] { errors.takeLines() }
+  package var refusedCall: RefusedCall? { nil }
+  package func takeStartedFiles() -> [String] { exchange(&words, with: []) }
+
+  /// Only the end of the first process can be seen in real time.
+  package func takeCrashes() -> [ProcessCrash] {
+    guard case .killed(let signal)? = end, let name = process.executableURL?.lastPathComponent else { return [] }
+    return ProcessCrash(of: name, signal: signal, isFirst: true).map { [$0] } ?? []
+  }
+
   package func takeSyncs() -> [ProcessSync] { [] }
   package func finish(_ sync: UInt64, succeeded: Bool) {}
 }

@@ -71,9 +71,23 @@ package final class VirtualMachine {
   }
 
   /// The path under which this process finds the root of the machine's file system.
-  package var root: String { "/proc/\(vt_pid(machine))/root" }
+  package var root: String { "/proc/\(vt_pid(machine))/root/." }
 
-  /// While the disk is full, files in the working folder cannot grow.
+  /// Makes all machines stop running their programs, now and later. A signal handler may call this.
+  package static func abandonRuns() { vt_abandon_runs() }
+
+  /// Returns the paths of the executable files that processes have started since the last call, and all their arguments as
+  /// paths, because one of them may be a script.
+  package func takeStartedFiles() -> [String] {
+    var paths: UnsafePointer<CChar>?
+    let count = vt_take_started_files(machine, &paths)
+    guard count > 0 else { return [] }
+    return UnsafeRawBufferPointer(start: paths, count: count).split(separator: 0).map {
+      String(decoding: $0, as: UTF8.self)
+    }
+  }
+
+  /// While the disk is full, its files cannot grow.
   package func setDisk(isFull: Bool) { vt_set_disk_full(machine, isFull) }
 
   /// Lets the programs see what has happened to their sockets, in their next turn. Returns false if nothing has.

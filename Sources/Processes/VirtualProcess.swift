@@ -1,5 +1,6 @@
 import CVirtualTime
 import Foundation
+import Primitives
 
 /// A program on a `VirtualMachine`, with its threads and child processes. It is killed with the object.
 package final class VirtualProcess: HostedProcess {
@@ -58,10 +59,24 @@ package final class VirtualProcess: HostedProcess {
     }
   }
 
-  /// The last system call that the program has made and that is not available on virtual time.
-  package var refusedCall: String? {
-    let call = vt_status_of(program).refused_call
-    return call == 0 ? nil : Self.name(call)
+  package var refusedCall: RefusedCall? {
+    let status = vt_status_of(program)
+    guard status.refused_call != 0 else { return nil }
+    return RefusedCall(
+      name: Self.name(status.refused_call), laterCalls: status.calls_since_refusal,
+      age: Nanoseconds(status.time_since_refusal))
+  }
+
+  package func takeStartedFiles() -> [String] { machine.takeStartedFiles() }
+
+  package func takeCrashes() -> [ProcessCrash] {
+    var crashes: [ProcessCrash] = []
+    var death = vt_death()
+    while vt_next_death(program, &death) {
+      let name = withUnsafeBytes(of: death.name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+      if let crash = ProcessCrash(of: name, signal: death.signal, isFirst: death.is_first) { crashes.append(crash) }
+    }
+    return crashes
   }
 
   private static func name(_ call: Int32) -> String {

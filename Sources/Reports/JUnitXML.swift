@@ -9,6 +9,7 @@ package struct JUnitXML {
     package var seed: UInt64
     package var verdict: Verdict
     package var fingerprint: String
+    /// Empty if the run has passed and nothing else has to be said.
     package var sentence: String
     package var replay: String
     package var wallNS: Int64
@@ -34,7 +35,7 @@ package struct JUnitXML {
       fingerprint =
         summary.violations.first?.invariant ?? summary.expectations.first { $0.outcome == .violated }?.name
         ?? verdict.rawValue
-      sentence = summary.sentence
+      sentence = summary.remark ?? ""
       replay = summary.replay
       wallNS = summary.wallNS
       self.attachment = attachment
@@ -73,7 +74,7 @@ package struct JUnitXML {
     // GitLab and Jenkins turn this form into a link to the file.
     let output = one.attachment.map { "<system-out>[[ATTACHMENT|\(escaped($0))]]</system-out>" } ?? ""
     switch one.verdict {
-    case .pass: return head + "/>\n"
+    case .pass: return head + (message.isEmpty ? "/>\n" : "><system-err>\(message)</system-err></testcase>\n")
     case .inconclusive: return head + "><skipped message=\"\(message)\"/>\(output)</testcase>\n"
     case .violation, .nondeterminism, .crashed, .hung, .outOfMemory:
       let element = one.verdict < .nondeterminism ? "error" : "failure"

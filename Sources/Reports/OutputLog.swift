@@ -7,10 +7,14 @@ package enum OutputLog {
   package static let name = "output.log"
 
   package static func file(_ recording: Recording) -> [UInt8] {
-    recording.output.lines.flatMap { line in
+    bytes(of: recording.output.lines, processes: recording.processes)
+  }
+
+  package static func bytes(of lines: [ProcessOutput.Line], processes: [String]) -> [UInt8] {
+    lines.flatMap { line in
       let (seconds, rest) = line.at.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
       let time = "\(seconds).\(String(1_000_000_000 + rest).dropFirst())"
-      return "\(time) \(recording.processes[line.process]) \(line.isHighlighted ? "*" : "|") \(line.text)\n".utf8
+      return "\(time) \(processes[line.process]) \(line.isHighlighted ? "*" : "|") \(line.text)\n".utf8
     }
   }
 

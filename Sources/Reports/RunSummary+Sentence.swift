@@ -8,6 +8,11 @@ extension RunSummary {
   /// two leaders in term 5`. Callers put it after the scenario's name or a seed. It has no full stop, and U+00A0
   /// between numbers and units.
   package var sentence: String {
+    guard let notRepeatable, verdict != .nondeterminism else { return outcome }
+    return "\(outcome); it may not be repeatable, because \(notRepeatable)"
+  }
+
+  private var outcome: String {
     switch verdict {
     case .pass: passed
     case .violation: violated
@@ -16,6 +21,9 @@ extension RunSummary {
     case .crashed, .outOfMemory, .hung: verdict.words
     }
   }
+
+  /// The sentence, unless the run has passed and can be repeated.
+  package var remark: String? { verdict == .pass && notRepeatable == nil ? nil : sentence }
 
   /// `leader-crash, seed 7, held all 6 expectations.`
   package var headline: String { "\(scenario), seed \(seed), \(sentence)." }
@@ -44,8 +52,12 @@ extension RunSummary {
   }
 
   private var doubt: String {
+    if let cause = expectations.first(where: { [Finding.limit, Finding.service].contains($0.name) }) {
+      return cause.detail.hasSuffix(".") ? String(cause.detail.dropLast()) : cause.detail
+    }
     if let expectation = expectations.first(where: { $0.outcome == .inconclusive }) {
-      return "\(expectation.name) could not be judged" + Self.clause(expectation.detail)
+      return "\(expectation.name) could not be judged"
+        + Self.clause(String(expectation.detail.trimmingPrefix("not judged: ")))
     }
     if let fault = faults.first(where: \.provesNothing) { return fault.doubt }
     if operations.invoked > 0, operations.ok == 0 { return "no operation succeeded" }

@@ -102,7 +102,8 @@ package struct Page {
         "membership_changes", "membership_changes_open", "leadership_transfers", "lost_changes", "lost_writes",
       ]
       if measure[.mean] == 0, rare.contains(measure.name) { continue }
-      labelled(measure.name.inWords, [Piece(HumanFormat.figure(measure[.mean], unit: measure.unit))])
+      let precision = measure.precision.map { [Piece(", \($0)", .faint)] } ?? []
+      labelled(measure.name.inWords, [Piece(HumanFormat.figure(measure[.mean], unit: measure.unit))] + precision)
     }
   }
 
@@ -142,6 +143,10 @@ package struct Page {
       rows: measures.map { measure in
         (measure.name.inWords, shown.map { HumanFormat.figure(measure[$0], unit: measure.unit) })
       }, columns: shown.map(\.rawValue), dispensable: [2, 1, 3])
+    for measure in measures {
+      guard let precision = measure.precision else { continue }
+      terminal.line([Piece("\(measure.name.inWords) is \(precision)", .faint)], hanging: 4)
+    }
   }
 
   mutating func faults(_ summary: RunSummary) {
@@ -168,7 +173,6 @@ package struct Page {
     if let live = summary.live { cost = "\(HumanFormat.duration(summary.virtualNS)) real, \(live)" }
     labelled("time", [Piece("\(cost)\u{A0}· \(HumanFormat.count(summary.events, "event"))")])
     labelled("digest", [Piece(summary.digest, .faint)], copied: true)
-    if let reason = summary.notRepeatable { labelled("repeatable", [Piece("perhaps not: \(reason)", .strong)]) }
     if let artifacts = summary.artifacts { labelled("files", [Piece(artifacts, .accent)], copied: true) }
     labelled("replay", [Piece(summary.replay, .accent)], copied: true)
   }
@@ -214,6 +218,11 @@ package struct Page {
 extension Measure {
   /// Whether the measure is a single value and not a distribution.
   var hasOneValue: Bool { count == 1 }
+
+  /// nil if clients asked often enough.
+  var precision: String? {
+    resolution.map { "only known to within \(HumanFormat.figure($0, unit: unit)) at this rate of operations" }
+  }
 }
 
 extension String {

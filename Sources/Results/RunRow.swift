@@ -27,7 +27,7 @@ package struct RunRow: Hashable, Sendable, Codable {
   package let cpuNS: Int64
   /// Identifies failures of the same kind; nil if the run passed.
   package let fingerprint: String?
-  /// What went wrong; nil if the run passed.
+  /// What went wrong; nil if the run passed and can be repeated.
   package let sentence: String?
 
   /// The row of a run that was completed.
@@ -39,7 +39,7 @@ package struct RunRow: Hashable, Sendable, Codable {
     faults = summary.faults.map(Fault.init)
     self.cpuNS = cpuNS
     self.fingerprint = fingerprint
-    sentence = summary.verdict == .pass ? nil : summary.sentence
+    sentence = summary.remark
   }
 
   /// The row of a run that was not completed because its process crashed or hung.

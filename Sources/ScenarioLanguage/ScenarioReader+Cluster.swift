@@ -24,7 +24,7 @@ extension ScenarioReader {
     _ field: Field, _ programs: [any ProgramSettings.Type]
   ) throws(ScenarioError) -> (value: Scenario.Cluster, disks: [NodeDisk]) {
     let fields = try FieldReader(field.value, name: field.name, keys: Scenario.Cluster.keys.names)
-    let nodes = try nodes(fields.required("nodes"))
+    let nodes = try nodes(fields.required("nodes"), of: ownProgram(fields, programs) ?? programs[0])
     var program = try program(fields, nodes: nodes.names, programs)
     for (node, field) in nodes.program {
       guard field.name.hasSuffix(program.kind.section) else { throw field.foreign(to: program.name) }
@@ -41,14 +41,14 @@ extension ScenarioReader {
 
   private static let mostNodes: UInt64 = 10_000
 
-  private static func nodes(_ field: Field) throws(ScenarioError) -> Nodes {
+  private static func nodes(_ field: Field, of program: any ProgramSettings.Type) throws(ScenarioError) -> Nodes {
     let expected = "a number from 1 to 10000, or a list of names"
     switch field.value.content {
     case .text(let text, plain: true):
       guard let count = try? Units.integer(text), count >= 1, count <= mostNodes else {
         throw field.mismatch(expected: expected)
       }
-      return Nodes(names: (1...count).map { "n\($0)" })
+      return Nodes(names: program.nodeNames(count: Int(count)))
     case .list(let elements) where !elements.isEmpty && elements.count <= Int(mostNodes):
       var nodes = Nodes()
       var seen: Set<String> = []
@@ -94,14 +94,20 @@ extension ScenarioReader {
 
   // MARK: Programs
 
+  /// The program whose section stands in the place of its name; nil if the cluster names its program.
+  private static func ownProgram(_ fields: FieldReader, _ programs: [any ProgramSettings.Type])
+    -> (any ProgramSettings.Type)?
+  {
+    guard case .map? = fields.optional("program")?.value.content else { return nil }
+    return programs.first { $0.replacesName }
+  }
+
   private static func program(
     _ fields: FieldReader, nodes: [String], _ programs: [any ProgramSettings.Type]
   ) throws(ScenarioError) -> Scenario.ProgramChoice {
     let named = programs.filter { !$0.replacesName }
     let field = fields.optional("program")
-    if let field, case .map = field.value.content, let kind = programs.first(where: { $0.replacesName }) {
-      return try kind.read(fields, nodes: nodes)
-    }
+    if let kind = ownProgram(fields, programs) { return try kind.read(fields, nodes: nodes) }
     let words = named.map { $0.name }
     let word = try field?.text(alternatives(words)) ?? words[0]
     if let field, !words.contains(word) {

@@ -6,10 +6,14 @@ import World
 extension ScenarioWriter {
   /// Returns a short form of a scenario, without values that equal their defaults. Reading it gives an equal scenario.
   ///
-  /// - Parameter comments: comment lines for the beginning of the file, without `#`.
-  package static func brief(_ scenario: Scenario, comments: [String] = []) -> String {
+  /// - Parameters:
+  ///   - comments: comment lines for the beginning of the file, without `#`.
+  ///   - folder: where the file will be, if its paths are to be relative to that folder.
+  package static func brief(_ scenario: Scenario, comments: [String] = [], in folder: String? = nil) -> String {
     let head = comments.map { $0.isEmpty ? "#\n" : "# \($0)\n" }.joined()
-    let full = yaml(scenario, isBrief: true)
+    var portable = scenario
+    if let folder { portable.cluster.program.settings = scenario.cluster.program.settings.portable(in: folder) }
+    let full = yaml(portable, isBrief: true)
     // The defaults are those of a minimal scenario with the same duration, program and number of nodes.
     guard let plain = try? ScenarioReader.read(text: bare(scenario), file: "") else { return head + full }
     let defaults = Set(Leaf.all(of: yaml(plain, isBrief: true)).map(\.path))
@@ -18,7 +22,10 @@ extension ScenarioWriter {
     }
     let text = head + Leaf.text(kept)
     // Some defaults depend on other values, so leaving out a line may have changed the scenario.
-    guard let again = try? ScenarioReader.read(text: text, file: ""), again == scenario else { return head + full }
+    let file = folder.map { $0 + "/scenario.yaml" } ?? ""
+    guard let again = try? ScenarioReader.read(text: text, file: file), again == scenario else {
+      return head + full
+    }
     return text
   }
 

@@ -28,7 +28,7 @@ extension Spelling {
   static func nodes(_ cluster: Scenario.Cluster) -> String {
     let program = cluster.program
     let own = cluster.nodes.indices.map { program.settings.written(ofNode: NodeID(UInt32($0))) }
-    let numbered = cluster.nodes.indices.allSatisfy { cluster.nodes[$0] == "n\($0 + 1)" }
+    let numbered = cluster.nodes == program.kind.nodeNames(count: cluster.nodes.count)
     if numbered, own.allSatisfy(\.isEmpty) { return "\(cluster.nodes.count)" }
     return list(
       zip(cluster.nodes, own).map { name, own in

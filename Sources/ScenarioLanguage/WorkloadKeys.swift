@@ -45,6 +45,14 @@ extension Scenario.WorkloadPlan {
         "keys", \.operations.keys, .keys,
         "The number of different keys, or their distribution: `{uniform: {count: N}}` or `{zipf: {count: N, exponent: 0.99}}`."
       ).written { $0.isGenerated }
+      Key(
+        "topology", \.topology,
+        .word([
+          "grid": .grid, "line": .line, "total": .total, "tree": .tree, "tree2": .tree2, "tree3": .tree3,
+          "tree4": .tree4,
+        ]),
+        "For the workload `broadcast`: which neighbors each node is given."
+      ).written { $0.type == "broadcast" }
       Key("value_size", \.operations.valueSize, .size(8...65_536), "The size of each written value.")
         .written { $0.type == nil }
       Key(
@@ -82,6 +90,9 @@ extension Scenario.WorkloadPlan {
       throw ScenarioError(at: inFlight.keyPlace, "\(inFlight.name) goes with 'think'; found it beside 'rate'")
     }
     if let type { try check(type, fields) }
+    if type != "broadcast", let topology = fields.optional("topology") {
+      throw topology.keyError("only the workload 'broadcast' has this key; remove it")
+    }
     if fields.optional("retry") == nil { calls = CallPolicy.keys(within: timeout).standard }
     let (first, last) = (fields.optional("start"), fields.optional("stop"))
     if let last, stop > .zero + duration {
@@ -105,8 +116,17 @@ extension Scenario.WorkloadPlan {
       guard let field = fields.optional(key) else { continue }
       throw field.keyError("the workload '\(type)' has no such key; remove it")
     }
-    // Reads, writes, and compare-and-sets.
-    if isStore, fields.optional("mix") == nil { operations.weights = [50_000, 25_000, 0, 25_000, 0, 0] }
+    guard isStore, let possible = kind?.mix else { return }
+    guard let mix = fields.optional("mix") else {
+      operations.weights = KVOperation.Kind.allCases.map { possible[$0] ?? 0 }
+      return
+    }
+    for (kind, weight) in zip(KVOperation.Kind.allCases, operations.weights)
+    where weight > 0 && possible[kind] == nil {
+      let names = KVOperation.Kind.allCases.filter { possible[$0] != nil }.map(\.name.description)
+      throw (mix.inner(kind.name.description) ?? mix).keyError(
+        "the workload '\(type)' has no operation '\(kind.name)'; expected \(alternatives(names))")
+    }
   }
 
   // MARK: Pacing

@@ -15,10 +15,10 @@ package protocol ProgramChecker: Checker {
   func healing(in scenario: Scenario, _ recording: Recording, until end: Instant) -> HealingReport?
   /// Called when the run has ended, for rules that can only be checked then.
   mutating func finish(at end: Instant)
-  /// Adds what only the checker has seen: the output of real processes, and operations that clients report themselves.
+  /// Adds what only the checker has seen, such as operations that clients report themselves.
   func complete(_ recording: inout Recording)
-  /// Why a repetition of the run may differ; nil if it cannot.
-  var notRepeatable: String? { get }
+  /// nil unless the nodes are real processes.
+  var processes: ProcessReport? { get }
   /// The items that had to spread to all nodes.
   var spreads: [Spread] { get }
   /// Whether every live node must receive this item.
@@ -41,7 +41,7 @@ package protocol ProgramChecker: Checker {
 extension ProgramChecker {
   package mutating func finish(at end: Instant) {}
   package func complete(_ recording: inout Recording) {}
-  package var notRepeatable: String? { nil }
+  package var processes: ProcessReport? { nil }
   package var spreads: [Spread] { [] }
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] { [] }
   package static func lookInterval(nodes: Int) -> Int { nodes }

@@ -15,7 +15,11 @@ package struct WorkloadType: Sendable {
   /// Whether the scenario says which operations there are, and when. Otherwise the clients decide this themselves.
   package let isGenerated: Bool
 
-  package init(_ name: String, isStore: Bool, isGenerated: Bool = true) {
+  /// The operations of a store that clients can send, and their default shares in thousandths of a percent.
+  package let mix: [KVOperation.Kind: UInt64]
+
+  package init(_ name: String, isStore: Bool, isGenerated: Bool = true, mix: [KVOperation.Kind: UInt64] = [:]) {
+    self.mix = mix
     self.name = name
     self.isStore = isStore
     self.isGenerated = isGenerated
@@ -61,6 +65,8 @@ package protocol ProgramSettings: Hashable, Sendable {
   static var services: [String] { get }
   /// Whether the nodes are processes of the operating system. Such a simulation cannot be copied, and its files are real.
   static var usesRealProcesses: Bool { get }
+  /// The number in the name of the first node, if the scenario only says how many nodes there are.
+  static var firstNodeNumber: Int { get }
   /// The key that gives the program operations whose outcome is measured; nil if there is none.
   static var operationsKey: String? { get }
   /// Whether the program repairs faults, which `heals` expects.
@@ -104,6 +110,8 @@ package protocol ProgramSettings: Hashable, Sendable {
   /// The settings for a cluster without one of its nodes, or nil if that is impossible. The numbers of later nodes
   /// decrease by one.
   func without(node: Int) -> Self?
+  /// The settings as a scenario file in this folder has them: with relative paths, so that it can be used on another machine.
+  func portable(in folder: String) -> Self
   /// The settings with which a run has this seed, if the seed chooses some of them. They no longer depend on the seed.
   func drawn(by seed: UInt64, in scenario: Scenario) -> Self
   /// The distributions of the first `Member.lengths` in a run with this seed. Their choices can be fixed.
@@ -125,6 +133,7 @@ extension ProgramSettings {
   package static var workloads: [WorkloadType] { [] }
   package static var services: [String] { [] }
   package static var usesRealProcesses: Bool { false }
+  package static var firstNodeNumber: Int { 1 }
   package static var operationsKey: String? { nil }
   package static var heals: Bool { false }
   package static var marks: [Scenario.Mark] { [] }
@@ -141,6 +150,7 @@ extension ProgramSettings {
   package var obstacle: String? { nil }
   package var usesResources: Bool { false }
   package func without(node: Int) -> Self? { self }
+  package func portable(in folder: String) -> Self { self }
   package func drawn(by seed: UInt64, in scenario: Scenario) -> Self { self }
   package func lengths(seed: UInt64) -> [Distribution] { [] }
   package var impossibleFaults: [String] { [] }
@@ -156,7 +166,7 @@ extension ProgramSettings {
     plan.eventRecording = eventRecording
     var simulation = Simulation(plan, checker: checker(scenario, seed: seed))
     if let identity = scenario.identity?.settings {
-      simulation.attach(identity.companion(scenario, seed: seed, telemetry, logs: eventRecording == .log))
+      simulation.attach(identity.companion(scenario, seed: seed, telemetry, logs: eventRecording.hasLog))
     }
     return simulation
   }
@@ -183,6 +193,9 @@ extension ProgramSettings {
       }
     }
   }
+
+  /// The names of nodes that the scenario does not name.
+  package static func nodeNames(count: Int) -> [String] { (0..<count).map { "n\($0 + firstNodeNumber)" } }
 
   package static var messageKinds: [String] { Member.Message.kinds.map { "\($0)" } }
   package static var lengths: [Purpose] { Member.lengths }

@@ -54,7 +54,7 @@ extension Scenario.Measure {
     "availability", .share, "Successful operations among all that ended before the run did.")
   package static let unavailability = ofOperations(
     "unavailability", .duration,
-    "Periods of at least 100 ms in which operations of one kind were attempted and none succeeded. If there was none, an `at_most` of 100 ms or more holds. Time in which no operation was in flight counts only between two failures that are at most a second apart."
+    "Outages of reads or of writes that last at least 100 ms. An outage lasts from the first failed or unanswered operation to the next success. If there was none, an `at_most` of 100 ms or more holds."
   )
   package static let recoveryTime = ofOperations(
     "recovery_time", .duration,

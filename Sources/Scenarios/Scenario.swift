@@ -155,6 +155,8 @@ package struct Scenario: Hashable, Sendable {
     package var stop: Instant
     /// The numbers of the operations that are invoked, in ascending order; nil for all.
     package var only: [UInt64]?
+    /// The neighbors of each node, for the workload `broadcast`.
+    package var topology = BroadcastTopology.grid
 
     package init(
       clients: Int, pacing: Pacing, operations: KVWorkload, timeout: Nanoseconds, calls: CallPolicy, start: Instant,

@@ -27,6 +27,15 @@ package struct LogEntry: Sendable {
   package internal(set) var digests: (run: UInt64, process: UInt64) = (0, 0)
 }
 
+extension LogEntry {
+  /// A line that a real process has written in an event.
+  package init(_ line: ProcessOutput.Line, of name: String, in event: UInt64) {
+    self.init(
+      at: line.at, event: event, kind: .process, process: line.process, isEffect: true,
+      text: "\(name) writes: \(line.text)")
+  }
+}
+
 extension Simulation {
   mutating func log(_ kind: LogEntry.Kind, _ process: Int?, _ text: String, isEffect: Bool = true) {
     recorder.log.append(

@@ -128,7 +128,8 @@ extension Simulation {
         arrives = arrives + choices.choose(.reorderDelay, key, ordinal, from: profile.reorderDelay)
       }
       if !profile.duplication.isZero || choices.someAreFixed,
-        choices.choose(.duplication, key, ordinal, chance: profile.duplication)
+        choices.choose(.duplication, key, ordinal, chance: profile.duplication),
+        !plan.kindsWithoutCopies.contains(kind)
       {
         counts.duplicated &+= 1
         let copy = leaves + choices.choose(.copyLatency, key, ordinal, from: profile.latency)

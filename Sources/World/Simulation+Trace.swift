@@ -13,11 +13,15 @@ extension Simulation {
 
   package func eventTrace() -> EventTrace { recorder.completeTrace(endingAt: now) }
 
+  /// Frees the trace, and records no more of it.
+  package mutating func dropTrace() { recorder.dropTrace() }
+
   @usableFromInline mutating func recordBegin(of event: Event<P>) {
-    guard recorder.keepsTrace else {
+    if recorder.keepsLog {
       let (kind, text) = words(for: event)
-      return log(kind, event.process, text, isEffect: false)
+      log(kind, event.process, text, isEffect: false)
     }
+    guard recorder.keepsTrace else { return }
     let process = event.process ?? -1
     var entry = EventTrace.Event(at: now.nanoseconds, process: Int32(process))
     // The message that the process handles in this event.
@@ -65,9 +69,10 @@ extension Simulation {
     }
   }
 
-  /// Adds the digests to the log entries of the event, or records what has changed in the visible state.
+  /// Adds the digests to the log entries of the event, and records what has changed in the visible state.
   @usableFromInline mutating func recordEnd() {
-    guard recorder.keepsTrace else { return addDigestsToLog() }
+    if recorder.keepsLog { addDigestsToLog() }
+    guard recorder.keepsTrace else { return }
     for index in recorder.takeTouched() {
       let reading = clocks[index].reading(at: now)
       let wall = clocks[index].wall(reading).nanoseconds - now.nanoseconds - HostClock.epoch.count
@@ -80,10 +85,10 @@ extension Simulation {
   }
 
   @usableFromInline mutating func record(_ effect: Effect<P>, of index: Int) {
-    guard recorder.keepsTrace else {
-      if let (kind, text) = words(for: effect, of: index) { log(kind, index, "\(plan.names[index]) \(text)") }
-      return
+    if recorder.keepsLog, let (kind, text) = words(for: effect, of: index) {
+      log(kind, index, "\(plan.names[index]) \(text)")
     }
+    guard recorder.keepsTrace else { return }
     switch effect {
     case .setTimer(let timer, _): recorder.processes[index].timers[Int(timer.rawValue)] = recorder.event
     case .sync(let token, _): recorder.processes[index].syncs[token] = recorder.event
@@ -95,9 +100,10 @@ extension Simulation {
   @usableFromInline mutating func recordSending(
     of message: P.Message, from index: Int, to target: Int, _ ordinal: UInt64
   ) {
-    guard recorder.keepsTrace else {
-      return log(.message, index, "\(plan.names[index]) → \(plan.names[target]) \(words(message, ordinal))")
+    if recorder.keepsLog {
+      log(.message, index, "\(plan.names[index]) → \(plan.names[target]) \(words(message, ordinal))")
     }
+    guard recorder.keepsTrace else { return }
     let sent = EventTrace.Message(sentIn: recorder.event, from: Int32(index), to: Int32(target), kind: message.kind)
     recorder.send(sent, message.summary)
     faults.lastCredited = -1
@@ -105,13 +111,14 @@ extension Simulation {
 
   /// - Parameter fault: the fault that caused the loss; -1 for none.
   @usableFromInline mutating func recordLoss(_ reason: DropReason, by fault: Int32) {
-    guard recorder.keepsTrace else { return log(.message, nil, "it is lost: \(reason.name)") }
+    if recorder.keepsLog { log(.message, nil, "it is lost: \(reason.name)") }
+    guard recorder.keepsTrace else { return }
     recorder.lose(reason)
     recorder.attribute(to: fault)
   }
 
   mutating func recordEnd(ofProcess index: Int, _ reason: StaticText) {
-    guard recorder.keepsTrace else { return log(.process, index, "\(plan.names[index]) ends: \(reason)") }
-    recorder.end(process: index)
+    if recorder.keepsLog { log(.process, index, "\(plan.names[index]) ends: \(reason)") }
+    if recorder.keepsTrace { recorder.end(process: index) }
   }
 }

@@ -20,6 +20,8 @@ import Telemetry
   package var isCompanion = false
   @usableFromInline package var names: [String]
   @usableFromInline package var network: NetworkPlan
+  /// The kinds of messages that the network never duplicates.
+  @usableFromInline package var kindsWithoutCopies: [UInt8] = []
   /// By host.
   @usableFromInline package var disks: [DiskProfile]
   /// The files that each process has at the beginning. Processes beyond the end of this array have none.

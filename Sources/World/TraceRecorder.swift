@@ -9,9 +9,13 @@ package enum EventRecording: Sendable {
   case log
   /// An `EventTrace`, from which pages are drawn.
   case trace
+  case logAndTrace
+
+  package var hasLog: Bool { self == .log || self == .logAndTrace }
+  var hasTrace: Bool { self == .trace || self == .logAndTrace }
 }
 
-/// Records the events of a run as a log or as an `EventTrace`.
+/// Records the events of a run as a log, as an `EventTrace`, or as both.
 @usableFromInline struct TraceRecorder: Sendable {
   fileprivate struct Shown {
     let name: StaticText
@@ -34,9 +38,9 @@ package enum EventRecording: Sendable {
     fileprivate var details: [Shown] = []
   }
 
-  @usableFromInline let isOn: Bool
-  /// Whether it records a trace, and not a log.
-  @usableFromInline let keepsTrace: Bool
+  @usableFromInline private(set) var isOn: Bool
+  @usableFromInline private(set) var keepsTrace: Bool
+  let keepsLog: Bool
   /// The log entries that were not taken yet.
   var log: [LogEntry] = []
   private(set) var trace = EventTrace()
@@ -54,13 +58,21 @@ package enum EventRecording: Sendable {
 
   init<P: Program>(_ plan: SimulationPlan<P>) {
     isOn = plan.eventRecording != .nothing
-    keepsTrace = plan.eventRecording == .trace
+    keepsLog = plan.eventRecording.hasLog
+    keepsTrace = plan.eventRecording.hasTrace
     guard keepsTrace else { return }
     trace.processes = plan.names
     trace.nodes = plan.nodes
     trace.kinds = plan.interface.messageKinds
     processes = plan.names.map { _ in Traced() }
     for (place, name) in trace.names.enumerated() { places[name] = UInt16(place) }
+  }
+
+  mutating func dropTrace() {
+    trace = EventTrace()
+    currentMessage = 0
+    keepsTrace = false
+    isOn = keepsLog
   }
 
   mutating func begin(_ event: EventTrace.Event) {

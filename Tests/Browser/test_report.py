@@ -350,7 +350,7 @@ def test_a_mesh_shows_its_incidents(browser, mesh):
 def test_the_order_is_drawn_through_the_operations_of_the_key(browser, disorder):
     with Page(browser, disorder) as page:
         bars = page.tab.locator("#order .bar").count()
-        assert 4 < bars < 9 and f"{bars} of 9 operations are drawn" in page.text("#order-note")
+        assert bars == 9 == page.tab.locator("#order .bar > text:not(.verdict)").count() and not page.text("#order-note")
         assert page.tab.locator("#order .bar.culprit").count() == 1
         assert page.tab.locator("#order .taken").count() == bars - 1
         assert "cannot be linearized" in page.tab.locator("#order .verdict").text_content()

@@ -94,18 +94,18 @@ struct ExternalTests {
   @Test(
     "What a program does wrong is told in plain words",
     arguments: [
-      ("import sys; sys.exit('no configuration')", "process-runs", "n1 ended with exit code 1", "no configuration"),
-      ("import time; time.sleep(60)", "process-answers", "n1 did not answer `init` within 10 s", ""),
+      ("import sys; sys.exit('no configuration')", "process-runs", "n0 ended with exit code 1", "no configuration"),
+      ("import time; time.sleep(60)", "process-answers", "n0 did not answer `init` within 10 s", ""),
       (
         "print('ready', flush=True); input()", "messages-are-valid",
-        "n1 wrote a line to standard output that is not JSON", "ready"
+        "n0 wrote a line to standard output that is not JSON", "ready"
       ),
       (
         """
         import json, sys
         for line in sys.stdin:
-          print(json.dumps({"src": "n1", "dest": "n7", "body": {"type": "hello"}}), flush=True)
-        """, "messages-are-valid", "n1 wrote a message to 'n7', which does not exist", ""
+          print(json.dumps({"src": "n0", "dest": "n7", "body": {"type": "hello"}}), flush=True)
+        """, "messages-are-valid", "n0 wrote a message to 'n7', which does not exist", ""
       ),
     ])
   func defects(node: String, invariant: String, sentence: String, detail: String) throws {

@@ -27,7 +27,7 @@ struct ToyPackage {
     try write("Sources/Raft/A.swift", "let four = 2 + 2\n")
     try write("Tests/Mutants/toy.patch", Self.patch)
     try FileManager.default.createDirectory(atPath: "\(folder)/.build/release", withIntermediateDirectories: true)
-    try FileManager.default.copyItem(atPath: Tool.path, toPath: "\(folder)/.build/release/faultline")
+    try Tool.install(Tool.path, as: "\(folder)/.build/release/faultline")
     try write("scenarios/hunt/steady.yaml", try String(contentsOfFile: Tool.leaderCrash, encoding: .utf8))
     try script(
       "bin/swift",
@@ -65,8 +65,10 @@ struct ToyPackage {
   }
 
   private func script(_ path: String, _ text: String) throws {
-    try write(path, "#!/bin/sh\n\(text)\n")
-    try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: "\(folder)/\(path)")
+    let place = URL(fileURLWithPath: "\(folder)/\(path)")
+    try FileManager.default.createDirectory(
+      at: place.deletingLastPathComponent(), withIntermediateDirectories: true)
+    try Tool.install(script: "#!/bin/sh\n\(text)\n", as: place.path)
   }
 
   /// Runs its own copy of the program.

@@ -50,7 +50,7 @@ struct RefusalTests {
 
   @Test("A write error on standard output exits with 74")
   func fullOutput() throws {
-    guard FileManager.default.fileExists(atPath: "/dev/full") else { return }
+    try #require(FileManager.default.fileExists(atPath: "/dev/full"))
     let process = Process()
     process.executableURL = URL(fileURLWithPath: "/bin/sh")
     process.arguments = [

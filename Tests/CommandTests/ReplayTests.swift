@@ -164,7 +164,7 @@ struct ReplayTests {
       "branch SCENARIO --moments 2 --seeds 1..2",
     ])
   func full(command: String) throws {
-    guard FileManager.default.fileExists(atPath: "/dev/full") else { return }
+    try #require(FileManager.default.fileExists(atPath: "/dev/full"))
     try Tool.within { (folder: String) throws -> Void in
       let words = command.replacingOccurrences(of: "SCENARIO", with: "'\(Tool.leaderCrash)'")
         .replacingOccurrences(of: "HISTORY", with: "'\(folder)/h.jsonl'")

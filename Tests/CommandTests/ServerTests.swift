@@ -1,49 +1,6 @@
 import Foundation
 import Testing
 
-/// A run of servers that are written in Python.
-private struct ServerRun {
-  static let python = "/usr/bin/python3"
-  static let isPossible = (try? ServerRun("sleep(99)"))?.answer.status != 69
-
-  let answer: Tool.Answer
-  /// `1.002 n1 text`, with the time in whole milliseconds.
-  let log: [String]
-  /// What the command has printed, on one line.
-  var text: String { (answer.output + answer.errors).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
-
-  /// - Parameter program: what each node runs. `name` is the node's name. The node sleeps afterwards.
-  init(_ program: String, nodes: Int = 1, _ settings: String...) throws {
-    (answer, log) = try Tool.within { folder in
-      let source = """
-        import errno, os, sys
-        from socket import *
-        from time import sleep
-        name = gethostname()
-        def attempt(call, *arguments):
-            try: return call(*arguments)
-            except OSError as error: return errno.errorcode.get(error.errno, error)
-        \(program)
-        sleep(9999)
-        """
-      let scenario = """
-        {faultline: 1, name: run, duration: 20s, expect: [safety],
-        cluster: {nodes: \(nodes), program: server, server: {command: \(Self.python) -Su /scenario/node.py}}}
-        """
-      try source.write(toFile: "\(folder)/node.py", atomically: true, encoding: .utf8)
-      try scenario.write(toFile: "\(folder)/run.yaml", atomically: true, encoding: .utf8)
-      let answer = try Tool.run(
-        ["run", "run.yaml", "--no-report"] + settings.flatMap { ["--set", $0] }, in: folder)
-      let log = try Tool.files(in: folder).first { $0.key.hasSuffix("output.log") }?.value ?? Data()
-      let lines = String(decoding: log, as: UTF8.self).split(separator: "\n")
-      return (answer, lines.map { String($0.replacing(/^(\d+\.\d{3})\d+ (\w+) ./) { "\($0.1) \($0.2)" }) })
-    }
-  }
-
-  /// The lines without time and host.
-  var lines: [String] { log.map { $0.split(separator: " ", maxSplits: 2).dropFirst(2).joined() } }
-}
-
 @Suite("Unmodified servers", .enabled(if: ServerRun.isPossible))
 struct ServerTests {
   @Test("A program sees the same of its sockets natively and hosted")
@@ -248,11 +205,7 @@ struct ServerTests {
         "reach 10.0.0.9:80, but only the hosts of the scenario can be reached"
       ),
       ("gethostbyname('n9')", "Only the names of the scenario's hosts can be resolved"),
-      ("os.setuid(0)", "cannot become root"),
-      ("open('/dev/nvidia0')", "A node has no GPU"),
-      ("import ctypes; sys.exit(ctypes.CDLL(None).syscall(425, 1, 0))", "the system call io_uring_setup"),
       ("os.fork() and sys.exit()", "A server has to stay in the foreground"),
-      ("os.mkfifo('pipe'); open('pipe')", "was blocked in the system call openat"),
     ])
   func ends(program: String, explanation: String) throws {
     let run = try ServerRun(program)

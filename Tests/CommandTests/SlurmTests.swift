@@ -32,9 +32,7 @@ private struct Understudy {
   init(in folder: String) throws {
     self.folder = folder
     for (name, text) in [("sbatch", Self.sbatch), ("squeue", "#!/bin/sh\n"), ("scancel", "#!/bin/sh\n")] {
-      let path = "\(folder)/\(name)"
-      try Data((text + "\n").utf8).write(to: URL(fileURLWithPath: path))
-      try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
+      try Tool.install(script: text + "\n", as: "\(folder)/\(name)")
     }
   }
 

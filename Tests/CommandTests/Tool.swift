@@ -9,6 +9,8 @@ struct Tool {
     let errors: String
 
     var lines: [String] { output.split(separator: "\n").map(String.init) }
+    /// All that the program has printed, on one line and with plain spaces.
+    var text: String { (output + errors).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
   }
 
   /// The program is next to the test's own executable.
@@ -66,6 +68,20 @@ struct Tool {
     defer { try? FileManager.default.removeItem(atPath: folder) }
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     return try body(folder)
+  }
+
+  /// Makes an executable copy of a file. Another process writes it: if this one did, a child that another test is starting
+  /// would hold the file open for a moment, and running it would fail with "Text file busy".
+  static func install(_ source: String, as path: String) throws {
+    let answer = try run(["-m", "755", source, path], program: "/usr/bin/install")
+    try #require(answer.status == 0, "\(answer.errors)")
+  }
+
+  static func install(script: String, as path: String) throws {
+    try within { folder in
+      try Data(script.utf8).write(to: URL(fileURLWithPath: "\(folder)/script"))
+      try install("\(folder)/script", as: path)
+    }
   }
 
   static func object(_ line: String) throws -> [String: Any] {

@@ -94,16 +94,29 @@ struct MeasureTests {
     #expect(result.findings.map(\.outcome) == [.inconclusive], "\(result.findings)")
   }
 
-  @Test("Time without requests counts neither as an outage nor toward recovery time")
+  @Test("Clients that ask too rarely neither prove nor refute a bound")
   func pauses() throws {
     let result = try Self.run(
       workload: "{clients: 1, think: 5s, mix: {put: 100%}, start: 1s, timeout: 200ms}",
       faults: "[{at: 5s, for: 5s, crash: [n1, n2]}]",
       expect: "[{measure: unavailability, at_most: 1s}, {recovers: {within: 1s}}]", duration: "40s")
-    #expect(result.findings.map(\.outcome) == [.held, .held], "\(result.findings)")
-    #expect(
-      try Self.figures(.operationsFailed, result).value(.max)! + Self.figures(.operationsUnknown, result).value(
-        .max)! > 0)
+    #expect(result.findings.map(\.outcome) == [.inconclusive, .inconclusive], "\(result.findings)")
+    #expect(try #require(Self.figures(.unavailability, result).value(.max)) > 5e9)
+  }
+
+  @Test(
+    "`linearizable` needs a read after a fault that can lose data",
+    arguments: [
+      ("{at: 5s, for: 1s, power: all}", 4, Finding.Outcome.inconclusive),
+      ("{at: 5s, for: 1s, power: all}", 9, .held),
+      ("{at: 5s, crash: n1}", 9, .held), ("{at: 5s, for: 9s, crash: all}", 9, .inconclusive),
+      ("{at: 5s, for: 1s, pause: n1}", 4, .held),
+    ])
+  func unread(fault: String, stop: Int, outcome: Finding.Outcome) throws {
+    let result = try Self.run(
+      workload: "{clients: 2, rate: 50/s, start: 1s, stop: \(stop)s}", faults: "[\(fault)]",
+      expect: "[linearizable]")
+    #expect(result.findings.map(\.outcome) == [outcome], "\(result.findings)")
   }
 
   @Test(

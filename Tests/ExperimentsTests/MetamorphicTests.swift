@@ -75,7 +75,7 @@ struct MetamorphicTests {
   func idleClient(number: Int) throws {
     let (path, settings) = Self.cases[number]
     let scenario = try Self.read(path, settings)
-    guard let raft = scenario.cluster.raft else { return }
+    let raft = try #require(scenario.cluster.raft)
     for seed in Self.seeds {
       let plan = raft.plan(scenario, seed: seed, .off)
       var larger = plan

@@ -42,7 +42,7 @@ struct HouseTests {
       "Transcripts": ["Primitives", "Raft"],
       "Scenarios": ["Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"],
       // Real processes, which need the machine.
-      "Processes": ["Primitives", "Node", "Sockets"],
+      "Processes": ["Primitives", "Language", "Node", "Sockets"],
       "ScenarioLanguage": experiments.union(programs),
       "Experiments": experiments.union(["ScenarioLanguage"]),
       "Reports": ["Primitives", "Telemetry", "Node", "World", "Histories", "Outcomes"],

@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 import Mutants
 import Testing
@@ -70,10 +71,12 @@ struct RegressionTests {
         first=$((first + 1))
       done
       """
-    let file = folder.appendingPathComponent(name)
-    try Data(script.utf8).write(to: file)
-    try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: file.path)
-    return file.path
+    let file = folder.appendingPathComponent(name).path
+    try Data(script.utf8).write(to: URL(fileURLWithPath: file + ".txt"))
+    // Another process writes the executable file. If this one did, a child that another test is starting would hold the file
+    // open for a moment, and running it would fail with "Text file busy".
+    try #require(try ChildProcess(["/usr/bin/install", "-m", "755", file + ".txt", file]).wait().status == 0)
+    return file
   }
 
   @Test("A regression is valid only if the mutant fails its checker and the original passes")

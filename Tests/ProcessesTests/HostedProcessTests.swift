@@ -148,10 +148,13 @@ struct HostedProcessTests {
   @Test(
     "A process that would hold up the simulation is reported",
     arguments: [
-      ("compute", "used much processor time without a system call, and may be in an endless loop"),
+      (
+        "compute",
+        "used much processor time without a system call: it may be in an endless loop, or wait in a loop for another thread"
+      ),
       (
         "lock",
-        "was blocked in the system call flock, which cannot wait on virtual time; turn off the feature that waits there, such as a file lock, a named pipe or a System V semaphore"
+        "was blocked in the system call flock, which cannot wait on virtual time, as for a file lock, a named pipe or a System V semaphore"
       ),
       ("exit", "ended with exit code 3"), ("crash", "was ended by signal 11 (Segmentation fault)"),
     ])

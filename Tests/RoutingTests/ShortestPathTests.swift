@@ -136,8 +136,9 @@ struct ShortestPathTests {
         edges.append(Edge(node(first), node(second), cost: UInt32(1 + draws.below(3))))
       }
     }
+    if edges.isEmpty { edges.append(Edge(node(0), node(1), cost: 1)) }
     let topology = try Topology(nodes: nodes, shape: .listed(edges))
-    guard let listener = (0..<nodes).first(where: { topology.degree(of: node($0)) > 0 }) else { return }
+    let listener = try #require((0..<nodes).first(where: { topology.degree(of: node($0)) > 0 }))
     let neighbour = topology.neighbours(of: node(listener))[0]
     var state = LinkState(id: node(listener), topology: topology)
     var actions = Outbox<Action>()

@@ -140,7 +140,7 @@ import World
 
   @Test func `a variant has the cluster's settings except for those it changes`() throws {
     let scenario = try ScenarioReader.read(text: Texts.everything, file: "a.yaml")
-    guard let base = scenario.cluster.raft else { return }
+    let base = try #require(scenario.cluster.raft)
     var eager = base.rules
     eager.timing = try Timing(
       electionTimeout: .seconds(1), .seconds(2),
@@ -158,13 +158,13 @@ import World
   @Test func `a wire version can be set for the cluster, for one node or by a variant`() throws {
     let scenario = try ScenarioReader.read(
       text: Texts.everything, file: "a.yaml", settings: [("cluster.raft.wire_version", "1")])
-    guard let base = scenario.cluster.raft else { return }
+    let base = try #require(scenario.cluster.raft)
     #expect(base.wireVersion == WireVersion(rawValue: 1))
     #expect(base.variants.map(\.wireVersion?.rawValue) == [nil, 2])
     let written = ScenarioWriter.yaml(scenario)
     #expect(written.contains("{name: beta, raft: {wire_version: 1}}"))
     let newer = try ScenarioReader.read(text: Texts.everything, file: "a.yaml")
-    guard let newest = newer.cluster.raft else { return }
+    let newest = try #require(newer.cluster.raft)
     #expect(newest.wireVersion.rawValue == 4)
     #expect(newest.ownVersions.map(\.node) == [NodeID(2)] && newest.ownVersions.map(\.wireVersion.rawValue) == [1])
     // The variant changes a node with its own wire version, though it repeats the cluster's setting.

@@ -92,7 +92,7 @@ struct ElectionTests {
   func randomised() throws {
     let scenario = try Shelf.scenario(
       "refloated-election", ("cluster.raft.randomise", "true"), ("cluster.raft.candidate_timeout", "23ms..46ms"))
-    guard let raft = scenario.cluster.raft else { return }
+    let raft = try #require(scenario.cluster.raft)
     for seed in UInt64(1)...20 {
       let candidate = raft.rules(seed: seed).timing.candidateTimeout
       #expect(candidate == .uniform(.milliseconds(23), .milliseconds(46)))

@@ -7,5 +7,5 @@ cluster:
   program: {command: [nodes/gossip.js]}
 workload: {type: broadcast, clients: 5, rate: 10/s, stop: 20s}
 faults:
-  - {at: 5s, for: 10s, partition: {isolate: [n1, n2]}}
+  - {at: 5s, for: 10s, partition: {isolate: [n0, n1]}}
 expect: [safety, converges: {within: 5s}]

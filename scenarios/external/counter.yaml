@@ -7,5 +7,5 @@ cluster:
   program: {command: [nodes/counter.py]}
 workload: {type: g-counter, clients: 3, rate: 10/s, stop: 20s}
 faults:
-  - {at: 10s, for: 2s, power: n2}
+  - {at: 10s, for: 2s, power: n1}
 expect: [safety, converges: {within: 5s}]

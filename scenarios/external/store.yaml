@@ -7,5 +7,5 @@ cluster:
   program: {command: [nodes/store.py]}
 workload: {type: lin-kv, clients: 3, rate: 50/s, keys: 3}
 faults:
-  - {at: 5s, for: 3s, partition: {isolate: n3}}
+  - {at: 5s, for: 3s, partition: {isolate: n2}}
 expect: [safety, linearizable, recovers: {within: 3s}]

@@ -7,5 +7,5 @@ cluster:
   program: {command: [nodes/ids.pl]}
 workload: {type: unique-ids, clients: 3, rate: 100/s}
 faults:
-  - {at: 5s, for: 2s, crash: n1}
+  - {at: 5s, for: 2s, crash: n0}
 expect: [safety, recovers: {within: 2s}]

@@ -59,9 +59,14 @@ void vt_wake_socket(vt_machine *machine, int socket);
 
 // MARK: Machines
 
-typedef enum { VT_FOLDER, VT_FILE, VT_LINK, VT_MOUNT } vt_entry_kind;
+typedef enum {
+  VT_FOLDER, VT_FILE, VT_LINK, VT_MOUNT,
+  /// An empty folder that is not on the disk. A machine has at most `VT_MOST_TEMPORARY` of them.
+  VT_TEMPORARY,
+} vt_entry_kind;
+enum { VT_MOST_TEMPORARY = 2 };
 
-/// A part of the file system of an isolated machine.
+/// A part of the file system of an isolated machine. The root of that file system is the machine's disk.
 typedef struct {
   vt_entry_kind kind;
   /// Relative to the root.
@@ -98,7 +103,7 @@ typedef enum {
 typedef struct {
   /// The next moment at which a program has something to do, on the monotonic clock; INT64_MAX if there is none.
   int64_t next;
-  /// What has happened during this `vt_run`: a program has read the wall clock, has written to a file in the working folder,
+  /// What has happened during this `vt_run`: a program has read the wall clock, has written to a file on the disk,
   /// or could not write because the disk is full.
   bool reads_wall, writes_files, lacks_space;
   vt_doubt doubt;
@@ -114,6 +119,14 @@ int vt_pid(const vt_machine *machine);
 /// Runs the programs until all threads wait. Both times are in nanoseconds, and stand still meanwhile. `monotonic` must not
 /// decrease; `wall` counts from 1970.
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall);
+
+/// Makes `vt_run` return early on all machines, now and later, so that the caller can end them. What programs have done since
+/// is no valid run. A signal handler may call this.
+void vt_abandon_runs(void);
+
+/// Returns the files that processes have started from since the last call: each executable file, and each argument as a path.
+/// The paths are absolute, and each ends with a zero byte. They are valid until the next `vt_run` or `vt_start`.
+size_t vt_take_started_files(vt_machine *machine, const char **paths);
 
 // MARK: Programs
 
@@ -145,12 +158,26 @@ typedef struct {
   int number;
   /// The last system call that the host has refused although Linux has it; 0 if there is none.
   int refused_call;
+  /// The number of traced system calls that the program has made since.
+  uint64_t calls_since_refusal;
+  /// The virtual time from the refusal to the last of these calls, in nanoseconds.
+  int64_t time_since_refusal;
 } vt_status;
+
+/// A process that a signal has ended.
+typedef struct {
+  char name[16];
+  int signal;
+  /// Whether it was the program's first process, with which all others end.
+  bool is_first;
+} vt_death;
 
 /// Starts a program, which does nothing before the next `vt_run`. Returns a null pointer and sets `errno` if it cannot be
 /// started.
 vt_program *vt_start(vt_machine *machine, const vt_command *command);
 vt_status vt_status_of(const vt_program *program);
+/// Returns the next process of the program that a signal has ended; false if there is none.
+bool vt_next_death(vt_program *program, vt_death *death);
 /// Kills the program if it still runs, and frees it.
 void vt_end(vt_machine *machine, vt_program *program);
 
@@ -178,7 +205,7 @@ typedef struct {
 /// Returns the next file to be synchronized; false if there is none.
 bool vt_next_sync(vt_machine *machine, vt_sync *sync);
 void vt_finish_sync(vt_machine *machine, uint64_t number, bool succeeded);
-/// While the disk is full, files in the working folder cannot grow.
+/// While the disk is full, its files cannot grow.
 void vt_set_disk_full(vt_machine *machine, bool is_full);
 
 /// Writes to a descriptor that does not block. Unlike `write`, it sends no signal to this process if the other end is closed.

@@ -1,4 +1,4 @@
-// Why a history is not linearizable: the key's operations as bars by client, the longest linearization drawn through them, and
+// Why a history is not linearizable: the key's operations as bars, the longest linearization drawn through them, and
 // the operation that is in none.
 
 function drawOrder(run, look) {
@@ -6,40 +6,43 @@ function drawOrder(run, look) {
   if (!host || !run.explanation) return;
   const { operation, order, around } = run.explanation;
   const all = new Map([...order, ...around, operation].map((line) => [line.number, line]));
-  // What bears upon it: the end of the order, and all that was under way.
   const until = operation.end === null ? run.end : operation.end;
-  const near = [...all.values()].filter((line) => line.end === null || line.end >= operation.call - 4 * Math.max(1e6, until - operation.call) || line.number === operation.number);
-  const last = order.slice(-6).map((line) => line.number);
-  const lines = [...all.values()].filter((line) => near.includes(line) || last.includes(line.number)).sort((a, b) => a.call - b.call).slice(-60);
-  const clients = [...new Set(lines.map((line) => line.process))].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  const others = [...all.values()].filter((line) => line.number !== operation.number).sort((a, b) => a.call - b.call);
+  // A long proof is drawn with its beginning and its end.
+  const lines = [...(others.length > 40 ? [...others.slice(0, 20), ...others.slice(-20)] : others), operation].sort((a, b) => a.call - b.call);
+  // Each operation has a row of its own, so that there is room for its label however short it was.
   const left = 52, width = Math.max(300, host.clientWidth), inner = width - left - 14, gap = 34;
   const from = Math.min(...lines.map((l) => l.call)), to = Math.max(until, ...lines.map((l) => (l.end === null ? l.call : l.end)));
-  const x = (t) => left + ((t - from) / Math.max(1, to - from)) * inner, y = (c) => 24 + clients.indexOf(c) * gap;
-  const height = 24 + clients.length * gap + 24, parts = [];
+  const x = (t) => left + ((t - from) / Math.max(1, to - from)) * inner, y = (line) => 24 + lines.findIndex(({ number }) => number === line.number) * gap;
+  const height = 24 + lines.length * gap + 24, parts = [];
   const linear = order.filter(({ number }) => lines.some((line) => line.number === number));
   // Each takes effect after the one before it, and within its own time.
   const points = [];
   let after = from;
   for (const line of linear) {
     after = Math.max(after, line.call);
-    points.push([x(after), y(line.process)]);
+    points.push([x(after), y(line)]);
   }
-  for (const client of clients) parts.push(`<text class="label" x="4" y="${y(client) + 4}">${escapeText(client)}</text><path class="life" d="M${left} ${y(client)}h${inner}"/>`);
   for (const line of lines) {
     const end = line.end === null ? to : line.end, culprit = line.number === operation.number;
-    const w = Math.max(4, x(end) - x(line.call));
-    const room = Math.floor((w - 6) / 6), label = line.text;
-    parts.push(`<g class="bar${culprit ? ' culprit' : ''}${line.end === null ? ' open' : ''}" tabindex="0" role="button" data-operation="${line.number}"><rect x="${round(x(line.call))}" y="${y(line.process) - 10}" width="${round(w)}" height="20" rx="3"/><title>${
-      escapeText(`${line.text} by ${line.process}, operation ${line.number}, from ${moment(line.call)} to ${line.end === null ? 'the end: its outcome is unknown' : moment(line.end)}`)}</title>${
-      room > 3 ? `<text x="${round(x(line.call) + 4)}" y="${y(line.process) + 4}">${escapeText(label.length > room ? `${label.slice(0, room - 1)}…` : label)}</text>` : ''}${
-      culprit ? `<text class="verdict" x="${round(Math.min(x(line.call), width - 150))}" y="${y(line.process) - 13}">✗ cannot be linearized</text>` : ''}</g>`);
+    const start = x(line.call), w = Math.max(4, x(end) - start), row = y(line);
+    // The label stands where there is most room: in the bar, after it, or before it.
+    const label = line.text.replace(/^\S+: /, '').replace(/ \([^()]*\)$/, '');
+    const places = [{ at: start + 4, room: w - 8 }, { at: start + w + 6, room: width - start - w - 8 }, { at: start - 6, room: start - left - 8, anchor: 'end' }];
+    const place = places.find(({ room }) => room >= 6.5 * label.length) || places.reduce((a, b) => (b.room > a.room ? b : a));
+    const room = Math.floor(place.room / 6.5);
+    parts.push(`<text class="label" x="4" y="${row + 4}">${escapeText(line.process)}</text>`);
+    parts.push(`<g class="bar${culprit ? ' culprit' : ''}${line.end === null ? ' open' : ''}" tabindex="0" role="button" data-operation="${line.number}"><rect x="${round(start)}" y="${row - 10}" width="${round(w)}" height="20" rx="3"/><title>${
+      escapeText(`${line.text} by ${line.process}, operation ${line.number}, from ${moment(line.call)} to ${line.end === null ? 'the end: its outcome is unknown' : moment(line.end)}`)}</title><text x="${
+      round(place.at)}" y="${row + 4}" text-anchor="${place.anchor || 'start'}">${escapeText(label.length > room ? `${label.slice(0, room - 1)}…` : label)}</text>${
+      culprit ? `<text class="verdict" x="${round(Math.min(start, width - 150))}" y="${row - 13}">✗ cannot be linearized</text>` : ''}</g>`);
   }
   if (points.length > 1) parts.push(`<path class="through" d="M${points.map(([a, b]) => `${round(a)} ${round(b)}`).join('L')}"/>`);
   points.forEach(([a, b], i) => parts.push(`<circle class="taken" cx="${round(a)}" cy="${round(b)}" r="3"><title>${linear.length - i === 1 ? 'the last' : `${i + 1}`} of those drawn in the linearization</title></circle>`));
   const { all: marks, step } = ticks(from, Math.max(to, from + 1), Math.max(2, inner / 110));
   for (const at of marks) parts.push(`<path class="tick" d="M${round(x(at))} ${height - 24}v5"/><text class="tick" x="${round(x(at))}" y="${height - 6}" text-anchor="middle">${moment(at, step * 1000)}</text>`);
   host.innerHTML = svg(width, height, `Operations of the key by client; operation ${operation.number} cannot be linearized`, parts);
-  element('order-note').textContent = all.size > lines.length ? `${count(lines.length)} of ${count(all.size)} operations are drawn: those under way near the one that cannot be linearized, and the end of the linearization before it.` : '';
+  element('order-note').textContent = all.size > lines.length ? `${count(lines.length)} of ${count(all.size)} operations are drawn: the first and the last ones.` : '';
   const follow = (target) => {
     const bar = target.closest('[data-operation]');
     if (bar) look.followOperation(Number(bar.dataset.operation));

@@ -1,6 +1,7 @@
 import Node
 import Primitives
 import Processes
+import Scenarios
 import Telemetry
 
 /// The program `external`: unmodified programs of any language as the nodes, with clients that send them requests, and
@@ -53,6 +54,12 @@ package struct External: Program {
   /// Why a repetition of the run may differ; nil if it cannot.
   var notRepeatable: String? { if case .server(let server) = part { server.notRepeatable } else { nil } }
 
+  /// The files from which a node has started processes in the last step.
+  var startedFiles: [String] { if case .server(let server) = part { server.startedFiles } else { [] } }
+
+  /// The request of the simulator that a node has not answered yet.
+  var awaited: String? { if case .server(let server) = part { server.awaited?.type } else { nil } }
+
   /// What a node has written to standard error in the last step.
   var newErrors: [String] { if case .server(let server) = part { server.newErrors } else { [] } }
 
@@ -68,12 +75,11 @@ package struct External: Program {
   }
 }
 
-/// Something that no program may do, whatever it is for.
+/// Why a node cannot go on.
 struct ExternalProblem: Sendable {
-  let invariant: StaticText
-  /// The number of the node that is to blame.
+  /// The number of the node.
   let node: Int
-  let detail: String
+  let failure: ProcessFailure
 }
 
 /// What all processes of a run share.
@@ -87,9 +93,14 @@ package final class ExternalPlan: Sendable {
   let timeout: Nanoseconds
   /// The keys of the workload `kafka`.
   let logs: [String]
+  let topology: BroadcastTopology
   private let numbers: [String: UInt32]
 
-  init(workload: ExternalWorkload, names: [String], nodes: Int, clients: Int, timeout: Nanoseconds, logs: Int) {
+  init(
+    workload: ExternalWorkload, names: [String], nodes: Int, clients: Int, timeout: Nanoseconds, logs: Int,
+    topology: BroadcastTopology
+  ) {
+    self.topology = topology
     self.workload = workload
     self.names = names
     self.nodes = nodes
@@ -99,7 +110,7 @@ package final class ExternalPlan: Sendable {
     numbers = Dictionary(uniqueKeysWithValues: names.enumerated().map { ($1, UInt32($0)) })
   }
 
-  static func log(_ number: Int) -> String { "k\(number)" }
+  static func log(_ number: Int) -> String { "\(number)" }
 
   func endpoint(named name: String) -> Endpoint? { numbers[name].map { Endpoint(NodeID($0)) } }
 

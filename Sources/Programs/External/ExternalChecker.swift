@@ -16,13 +16,20 @@ package struct ExternalChecker: ProgramChecker {
   private var identifiers: [JSON: Int] = [:]
   private var replicas: ReplicatedValue
   private var logs = ExternalLogs()
-  private var output = ProcessOutput()
-  package private(set) var notRepeatable: String?
-  package private(set) var violations: [Violation] = []
-  package var isViolated: Bool { !violations.isEmpty }
+  private var budget: MessageBudget
+  /// The messages between nodes, and between nodes and services.
+  private var serverMessages = 0
+  /// For each node that is up, the request of the simulator that it has not answered, and since when.
+  private var awaited: [(type: String, since: Instant)?]
+  private var report = ProcessReport()
+  package var processes: ProcessReport? { report }
+  package var violations: [Violation] { report.violations }
+  package var isViolated: Bool { report.endsRun }
 
   init(_ plan: ExternalPlan) {
     self.plan = plan
+    budget = MessageBudget(nodes: plan.nodes)
+    awaited = Array(repeating: nil, count: plan.nodes)
     replicas = ReplicatedValue(nodes: plan.nodes, isCounter: plan.workload.isCounter)
   }
 
@@ -30,9 +37,8 @@ package struct ExternalChecker: ProgramChecker {
     _ input: Input<External>, effects: borrowing Effects<External>, program: borrowing External, process: Int,
     at now: Instant
   ) {
-    if notRepeatable == nil { notRepeatable = program.notRepeatable }
-    for line in program.newErrors { output.append(line, of: process, at: now) }
-    if let problem = program.problem { record(problem.invariant, problem.node, now, problem.detail) }
+    observeProcess(program, process, now)
+    observeMessages(input, effects, process, now)
     if let reading = program.reading {
       judge(
         plan.workload == .kafka
@@ -46,7 +52,6 @@ package struct ExternalChecker: ProgramChecker {
         logs.send(message, to: key)
         replicas.begin(number.rawValue, message, at: now)
       }
-      if case .commit = operation { logs.commit() }
     }
     guard !requests.isEmpty else { return }
     var replies: [(UInt64, ExternalOutcome)] = []
@@ -56,6 +61,54 @@ package struct ExternalChecker: ProgramChecker {
     for (number, outcome) in replies {
       guard let request = requests.removeValue(forKey: number) else { continue }
       take(outcome, of: request.operation, number, begunAt: request.at, process, now)
+    }
+  }
+
+  private mutating func observeProcess(_ program: borrowing External, _ process: Int, _ now: Instant) {
+    if report.notRepeatable == nil { report.notRepeatable = program.notRepeatable }
+    for line in program.newErrors { report.output.append(line, of: process, at: now) }
+    report.startedFiles.formUnion(program.startedFiles)
+    if process < plan.nodes, awaited[process]?.type != program.awaited {
+      awaited[process] = program.awaited.map { ($0, now) }
+    }
+    guard let problem = program.problem else { return }
+    let detail = "\(plan.names[problem.node]) \(problem.failure.detail)"
+    switch problem.failure.cause {
+    case .program(let invariant): record(StaticText(stringLiteral: invariant), problem.node, now, detail)
+    case .limit(let limit): report.meet(limit: limit, at: now, detail)
+    }
+  }
+
+  private mutating func observeMessages(
+    _ input: Input<External>, _ effects: borrowing Effects<External>, _ process: Int, _ now: Instant
+  ) {
+    var isReaction = false
+    if case .message(let message, let sender) = input, process < plan.nodes {
+      isReaction = message.kind != ExternalMessage.Kind.request.rawValue
+      if plan.workload.isReplicated, !plan.workload.isCounter {
+        let node = sender.host.index < plan.nodes ? sender.host.index : nil
+        for value in message.values {
+          replicas.hear(value, on: process, from: node, at: now)
+        }
+      }
+    }
+    var sent: [ExternalMessage] = []
+    effects.items.lendEach { if case .send(let message, _, _, _) = $0 { sent.append(message) } }
+    for message in sent {
+      switch ExternalMessage.Kind(rawValue: message.kind) {
+      case .service where process >= plan.nodes: serverMessages += 1
+      case .message, .service:
+        serverMessages += 1
+        let storm =
+          isReaction
+          ? budget.noteReaction(ofType: message.type, at: now)
+          : budget.noteOwnMessage(ofType: message.type, at: now)
+        judge(storm.map { (StaticText(stringLiteral: MessageBudget.invariant), $0) }, process, now)
+      case .request:
+        budget.noteRequest()
+        if message.type == "commit_offsets" { logs.commit(message.body["offsets"]) }
+      case .reply, nil: break
+      }
     }
   }
 
@@ -90,6 +143,7 @@ package struct ExternalChecker: ProgramChecker {
   private mutating func poll(
     _ answer: JSON, of node: Int, from offsets: [String: Int64], begunAt: Instant, _ now: Instant
   ) -> ReplicatedValue.Problem? {
+    replicas.notePoll(of: node, askedAt: begunAt)
     var seen: [Int64] = []
     defer { for message in seen { replicas.see(message, on: node, at: now) } }
     return logs.poll(answer, from: offsets, begunAt: begunAt) { seen.append($0) }
@@ -101,11 +155,12 @@ package struct ExternalChecker: ProgramChecker {
   }
 
   private mutating func record(_ rule: StaticText, _ process: Int, _ now: Instant, _ detail: String) {
-    guard violations.count < Violation.most else { return }
-    violations.append(Violation(invariant: rule, at: now, process: process, detail: detail))
+    report.violate(rule, on: process, at: now, detail)
   }
 
-  package mutating func observeCrash(process: Int, at now: Instant) {}
+  package mutating func observeCrash(process: Int, at now: Instant) {
+    if process < plan.nodes { awaited[process] = nil }
+  }
   package mutating func observeForgetting(process: Int) {}
 
   // MARK: ProgramChecker
@@ -116,7 +171,19 @@ package struct ExternalChecker: ProgramChecker {
     simulation.run(until: end, budget: budget)
   }
 
-  package func complete(_ recording: inout Recording) { recording.output = output }
+  package mutating func finish(at end: Instant) {
+    // A node that has just started owes no answer yet.
+    let patience = Nanoseconds.seconds(1)
+    for case (let node, let request?) in awaited.enumerated() where end - request.since >= patience {
+      report.doubts.append("\(plan.names[node]) had not answered `\(request.type)` when the run ended")
+    }
+    guard plan.workload.isReplicated, plan.clients > 0, end - .zero > patience, !replicas.unread.isEmpty else {
+      return
+    }
+    let names = replicas.unread.map { plan.names[$0] }
+    report.doubts.append("\(names.listed) answered none of the reads with which clients watch changes spread")
+  }
+
   package var spreads: [Spread] { replicas.spreads }
   /// An element that was acknowledged must reach every node, even if no node returns it.
   package static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
@@ -129,7 +196,10 @@ package struct ExternalChecker: ProgramChecker {
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    plan.workload.isReplicated ? [.spreadTime(spreads, live, until: end)] : []
+    let operations = history.count { $0.kind == .invoke }
+    let perOperation = operations == 0 ? [] : [Double(serverMessages) / Double(operations)]
+    return [Figures(.messagesPerOperation, perOperation)]
+      + (plan.workload.isReplicated ? [replicas.spreadTime(to: live, until: end)] : [])
   }
   package func abstraction(_ programs: [External], _ conditions: [ProcessState]) -> [UInt64] {
     Spread.abstraction(spreads, conditions)

@@ -132,9 +132,11 @@ package struct ExternalClient: Sendable {
     if body["type"] == "error" { return takeError(body, for: call, &effects) }
     guard let value = value(in: body, for: call.operation) else {
       problem = ExternalProblem(
-        invariant: "replies-are-valid", node: node,
-        detail: "\(plan.names[node]) answered a request `\(call.operation.name)` with \(body.description); "
-          + "expected \(expectation(for: call.operation))")
+        node: node,
+        failure: ProcessFailure(
+          violating: "replies-are-valid",
+          "answered a request `\(call.operation.name)` with \(body.description); "
+            + "expected \(expectation(for: call.operation))"))
       return reply(to: call, .info, .null, error: "malformed reply", &effects)
     }
     switch call.operation {
@@ -171,7 +173,10 @@ package struct ExternalClient: Sendable {
     guard let request = call.request else { return }
     effects.append(
       .reply(
-        request, ExternalOutcome(kind: kind, value: value, error: error, node: call.node, offsets: call.offsets)))
+        request,
+        ExternalOutcome(
+          kind: kind, value: value, error: error, node: call.node, server: plan.names[call.node],
+          offsets: call.offsets)))
   }
 
   /// The field of a reply that has its result, and what the field must be; nil if the reply only has a type.

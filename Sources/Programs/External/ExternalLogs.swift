@@ -11,15 +11,21 @@ struct ExternalLogs: Sendable {
     /// The messages that were sent, each with its offset if that is known.
     var sent: [Int64: Int64?] = [:]
     var messages: [Int64: Int64] = [:]
+    /// The offsets that clients have asked to commit.
+    var committed: Set<Int64> = []
     /// The offsets of acknowledged messages, ascending, with the moments at which they were acknowledged.
     var acknowledged: [(offset: Int64, at: Instant)] = []
   }
 
   private var logs: [String: Log] = [:]
-  private var hasCommits = false
 
   mutating func send(_ message: Int64, to key: String) { logs[key, default: Log()].sent[message] = .some(nil) }
-  mutating func commit() { hasCommits = true }
+
+  mutating func commit(_ offsets: JSON?) {
+    for (key, offset) in offsets?.object ?? [:] {
+      if let offset = offset.integer { logs[key, default: Log()].committed.insert(offset) }
+    }
+  }
 
   mutating func acknowledge(_ message: Int64, in key: String, at offset: Int64, _ now: Instant) -> Problem? {
     if let problem = enter(message, key, offset) { return problem }
@@ -87,7 +93,18 @@ struct ExternalLogs: Sendable {
   }
 
   func checkCommitted(_ answer: JSON) -> Problem? {
-    guard !hasCommits, let first = answer.object?.keys.min() else { return nil }
-    return ("nothing-invented", "returned a committed offset of \(first), and no client has committed any")
+    for (key, value) in (answer.object ?? [:]).sorted(by: { $0.key < $1.key }) where value != .null {
+      guard let offset = value.integer else {
+        return (
+          "replies-are-valid", "returned \(value.description) as the committed offset of \(key); expected a number"
+        )
+      }
+      // Many programs say with 0 or -1 that nothing was committed.
+      guard offset > 0, logs[key]?.committed.contains(offset) != true else { continue }
+      return (
+        "nothing-invented", "returned \(offset) as the committed offset of \(key), which no client has committed"
+      )
+    }
+    return nil
   }
 }

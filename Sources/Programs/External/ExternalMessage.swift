@@ -49,6 +49,21 @@ package struct ExternalMessage: WireMessage {
   var body: JSON { content.body }
   var type: String { body["type"]?.text ?? "" }
 
+  /// The numbers in the message that may be elements of a set or messages of a log, in no order.
+  var values: [Int64] {
+    func numbers(in json: JSON) -> [Int64] {
+      switch json {
+      case .integer(let number): [number]
+      case .list(let elements): elements.flatMap(numbers)
+      // JSON has no sets, so programs send the elements as the keys of an object.
+      case .object(let members): members.keys.compactMap { Int64($0) } + members.values.flatMap(numbers)
+      case .null, .truth, .number, .text: []
+      }
+    }
+    if Kind(rawValue: kind) == .request { return ["message", "element", "msg"].compactMap { body[$0]?.integer } }
+    return (body.object ?? [:]).filter { $0.key != "msg_id" && $0.key != "in_reply_to" }.values.flatMap(numbers)
+  }
+
   package var summary: String {
     var members = body.object ?? [:]
     members["type"] = nil

@@ -81,10 +81,13 @@ package struct ExternalOutcome: RecordedOutcome {
   let error: String?
   /// The node to which the request was sent.
   let node: Int
+  let server: String
   /// Where a poll began to read each log.
   let offsets: [String: Int64]
 
-  package var results: [(name: StaticText, value: HistoryValue)] {
+  package var results: [(name: StaticText, value: HistoryValue)] { answer + [("server", .text(server))] }
+
+  private var answer: [(name: StaticText, value: HistoryValue)] {
     if let error { return [("error", .text(error))] }
     guard value != .null else { return [] }
     if value == "mismatch" { return [("result", .text("mismatch"))] }
@@ -138,8 +141,8 @@ extension ExternalOperation {
     case .get: self = .read(key: key)
     case .compareAndSet(_, let expected, let new):
       self = .compareAndSet(key: key, expected: number(expected), new: number(new))
-    case .put(_, let value), .append(_, let value), .add(_, let value): self = .write(key: key, number(value))
-    case .delete: self = .write(key: key, 0)
+    case .put(_, let value): self = .write(key: key, number(value))
+    case .append, .add, .delete: preconditionFailure("a scenario has only operations that its workload can send")
     }
   }
 }

@@ -28,12 +28,10 @@ package struct ExternalServer: Sendable {
   }
 
   private static let wakeTimer = TimerID(0)
-  private static let initTimer = TimerID(1)
-  /// How long a program may take until it answers `init`, and how many messages it may write at one moment.
-  private static let mostInitTime = Nanoseconds.seconds(10)
+  private static let answerTimer = TimerID(1)
+  /// How long a program may take to answer a request of the simulator, and how many messages it may write at one moment.
+  private static let mostAnswerTime = Nanoseconds.seconds(10)
   private static let mostMessages = 100_000
-  /// How many lines of standard error explain the end of a program.
-  private static let errorLines = 5
 
   private let id: Int
   private let plan: ExternalPlan
@@ -41,13 +39,18 @@ package struct ExternalServer: Sendable {
   private let place: Place
   private var running: Running?
   private var isInitialized = false
-  /// The messages that have arrived before the program was initialized.
+  /// The request of the simulator that the program has not answered yet.
+  private(set) var awaited: (type: String, number: Int64)?
+  /// Whether the program has sent a message to another node in this incarnation.
+  private var hasAskedNodes = false
+  /// The messages that wait until the program is initialized.
   private var waiting: [[UInt8]] = []
   /// When the timer is set to fire, on the monotonic clock.
   private var due: Int64?
   private var (sent, received) = (UInt64(0), UInt64(0))
   /// The last lines of standard error, and those of the last step.
-  private var errors: [String] = []
+  private var errors = RecentOutput()
+  private(set) var startedFiles: [String] = []
   private(set) var newErrors: [String] = []
   private(set) var problem: ExternalProblem?
   /// Why a repetition of the run may differ; nil if it cannot.
@@ -69,22 +72,34 @@ package struct ExternalServer: Sendable {
   mutating func step(
     _ input: Input<External>, _ context: inout StepContext, _ effects: inout Effects<External>
   ) {
-    (problem, newErrors) = (nil, [])
+    problem = nil
+    newErrors = []
+    startedFiles = []
     switch input {
     case .started(let disk): start(disk, &context, &effects)
     case .message(let message, _):
       received += 1
-      if isInitialized { running?.process.write(message.line) } else { waiting.append(message.line) }
-    case .timerFired(Self.initTimer):
-      guard !isInitialized, running != nil else { return }
-      return end(
-        "process-answers", "did not answer `init` within \(Self.mostInitTime.count / 1_000_000_000) s", &effects)
+      if isInitialized || mayArriveDuringInit(message) {
+        running?.process.write(message.line)
+      } else {
+        waiting.append(message.line)
+      }
+    case .timerFired(Self.answerTimer):
+      guard let awaited, running != nil else { return }
+      let seconds = Self.mostAnswerTime.count / 1_000_000_000
+      return end(violating: "process-answers", "did not answer `\(awaited.type)` within \(seconds) s", &effects)
     case .timerFired: due = nil
     case .writeCompleted(let token): finish(token, succeeded: true)
     case .writeFailed(let token): finish(token, succeeded: false)
     case .connectionClosed, .undelivered, .request, .workDone, .resources, .admin: return
     }
     run(&context, &effects)
+  }
+
+  /// A program may use a service or ask other nodes before it answers `init`.
+  private func mayArriveDuringInit(_ message: ExternalMessage) -> Bool {
+    let kind = ExternalMessage.Kind(rawValue: message.kind)
+    return kind == .service || kind == .message && hasAskedNodes
   }
 
   // MARK: Start and end
@@ -100,19 +115,21 @@ package struct ExternalServer: Sendable {
           ? try RealTimeProcess(command, folder: place.disk.folder.path, errors: place.errors, since: place.start)
           : try VirtualProcess(command, folder: place.disk.folder.path, seed: seed))
     } catch {
-      return end("process-starts", "\(error)", &effects)
+      return end(violating: "process-starts", "\(error)", &effects)
     }
-    effects.append(.setTimer(Self.initTimer, after: Self.mostInitTime))
-    write([
-      "type": "init", "msg_id": 1, "node_id": .text(plan.names[id]),
-      "node_ids": .list(plan.names.prefix(plan.nodes).map { .text($0) }),
-    ])
+    let nodes = plan.names.prefix(plan.nodes).map(JSON.text)
+    ask("init", number: 1, ["node_id": .text(plan.names[id]), "node_ids": .list(nodes)], &effects)
   }
 
   private var isRealTime: Bool { command.isRealTime || VirtualMachine.obstacle != nil }
 
-  /// Gives the program a message of the simulator itself.
-  private func write(_ body: [String: JSON]) {
+  /// Gives the program a request of the simulator itself.
+  private mutating func ask(
+    _ type: String, number: Int64, _ members: [String: JSON], _ effects: inout Effects<External>
+  ) {
+    awaited = (type, number)
+    effects.append(.setTimer(Self.answerTimer, after: Self.mostAnswerTime))
+    let body = members.merging(["type": .text(type), "msg_id": .integer(number)]) { $1 }
     running?.process.write(ExternalMessage(.request, from: Self.host, to: plan.names[id], body).line)
   }
 
@@ -120,11 +137,15 @@ package struct ExternalServer: Sendable {
   private static let host = "c0"
 
   /// The program cannot go on. The host starts it again after a while.
-  private mutating func end(_ invariant: StaticText, _ what: String, _ effects: inout Effects<External>) {
+  private mutating func end(_ failure: ProcessFailure?, _ effects: inout Effects<External>) {
     running = nil
-    let words = errors.isEmpty ? "" : ". The end of its standard error:\n" + errors.joined(separator: "\n")
-    problem = ExternalProblem(invariant: invariant, node: id, detail: "\(plan.names[id]) \(what)\(words)")
+    problem = failure.map { ExternalProblem(node: id, failure: $0) }
     effects.append(.exit("the program ended"))
+  }
+
+  private mutating func end(violating invariant: StaticString, _ what: String, _ effects: inout Effects<External>) {
+    let words = errors.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
+    end(ProcessFailure(violating: invariant, what + words), &effects)
   }
 
   // MARK: Running
@@ -133,31 +154,35 @@ package struct ExternalServer: Sendable {
     while let process = running?.process {
       let turn = process.run(monotonic: context.monotonic.nanoseconds, wall: context.shownWall.nanoseconds)
       if let doubt = turn.doubt { notRepeatable = "\(plan.names[id]) \(doubt)" }
-      take(process.takeErrors())
+      let written = process.takeErrors()
+      newErrors += written
+      for line in written { errors.append(line, at: context.monotonic) }
+      startedFiles += process.takeStartedFiles()
       // The host notes that the clock was read.
       if turn.readsWall { _ = context.wall }
       place.disk.take(turn, process.takeSyncs(), &effects)
       let lines = process.takeLines()
+      guard lines.count <= Self.mostMessages else {
+        let type = (try? JSON(lines[lines.count / 2]))?["body"]?["type"]?.text ?? ""
+        let detail = "wrote \(lines.count) messages, such as `\(type)`, at one moment of virtual time"
+        return end(ProcessFailure(violating: MessageBudget.invariant, detail), &effects)
+      }
       var hasStarted = false
       for line in lines where !line.isEmpty {
-        if let problem = pass(line, &hasStarted, &effects) { return end("messages-are-valid", problem, &effects) }
+        guard let problem = pass(line, &hasStarted, &effects) else { continue }
+        return end(violating: "messages-are-valid", problem, &effects)
       }
-      if let how = process.end { return end(how.hangs ? "process-waits" : "process-runs", "\(how)", &effects) }
-      if lines.count > Self.mostMessages {
-        return end(
-          "process-waits",
-          "wrote \(lines.count) messages at one moment of virtual time; the limit is \(Self.mostMessages)", &effects
-        )
+      let crashes = written.compactMap(ProcessCrash.init(reportedIn:)) + process.takeCrashes()
+      if let crash = crashes.first(where: { !$0.isAllowed(by: command.allowedCrashes) }) {
+        return end(errors.failure(after: crash, of: process, at: context.monotonic), &effects)
+      }
+      if crashes.contains(where: \.endsProgram) { return end(nil, &effects) }
+      if let how = process.end {
+        return end(errors.failure(after: how, of: process, isIsolated: false, at: context.monotonic), &effects)
       }
       // What was waiting reaches the program at the same moment.
       guard hasStarted else { return setTimer(turn.next, context, &effects) }
     }
-  }
-
-  private mutating func take(_ lines: [String]) {
-    guard !lines.isEmpty else { return }
-    newErrors += lines
-    errors = (errors + lines).suffix(Self.errorLines)
   }
 
   private mutating func setTimer(_ next: Int64?, _ context: StepContext, _ effects: inout Effects<External>) {
@@ -182,9 +207,13 @@ package struct ExternalServer: Sendable {
       return "wrote a message without `dest`, or without a `type` in its `body`: '\(text)'"
     }
     guard receiver != Self.host else {
-      guard !isInitialized, body["in_reply_to"] == 1 else { return nil }
-      if body["type"] == "error" { return "answered `init` with an error: '\(text)'" }
-      initialize()
+      guard let request = awaited, body["in_reply_to"]?.integer == request.number else { return nil }
+      guard body["type"]?.text == "\(request.type)_ok" else {
+        return "answered `\(request.type)` with '\(text)'; expected the type `\(request.type)_ok`"
+      }
+      awaited = nil
+      guard !isInitialized else { return nil }
+      initialize(&effects)
       hasStarted = true
       return nil
     }
@@ -195,17 +224,21 @@ package struct ExternalServer: Sendable {
     let kind: ExternalMessage.Kind =
       host < plan.nodes ? .message : host < plan.nodes + plan.clients ? .reply : .service
     sent += 1
+    if kind == .message { hasAskedNodes = true }
     effects.send(ExternalMessage(kind, line: line, body: body), to: endpoint)
     return nil
   }
 
-  private mutating func initialize() {
+  private mutating func initialize(_ effects: inout Effects<External>) {
     isInitialized = true
     if plan.workload == .broadcast {
-      // Every node is a neighbor of every other.
-      let nodes = plan.names.prefix(plan.nodes)
-      let neighbors = nodes.map { node in (node, JSON.list(nodes.filter { $0 != node }.map { .text($0) })) }
-      write(["type": "topology", "msg_id": 2, "topology": .object(Dictionary(uniqueKeysWithValues: neighbors))])
+      let neighbors = (0..<plan.nodes).map { node in
+        (
+          plan.names[node],
+          JSON.list(plan.topology.neighbors(of: node, among: plan.nodes).map { .text(plan.names[$0]) })
+        )
+      }
+      ask("topology", number: 2, ["topology": .object(Dictionary(uniqueKeysWithValues: neighbors))], &effects)
     }
     for line in waiting { running?.process.write(line) }
     waiting = []

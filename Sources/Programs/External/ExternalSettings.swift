@@ -30,8 +30,12 @@ extension ExternalSettings: ProgramSettings {
   package static let section = "program"
   package static let hasClients = true
   package static let operationsKey: String? = "a workload"
-  package static let workloads = ExternalWorkload.allCases.map { WorkloadType($0.rawValue, isStore: $0 == .store) }
-  package static let measures: [Scenario.Measure] = [.spreadTime]
+  package static let workloads = ExternalWorkload.allCases.map {
+    WorkloadType($0.rawValue, isStore: $0 == .store, mix: [.get: 50_000, .put: 25_000, .cas: 25_000])
+  }
+  package static let measures: [Scenario.Measure] = [.spreadTime, .messagesPerOperation]
+  /// As in Maelstrom, whose programs may compute the names.
+  package static let firstNodeNumber = 0
   package static let usesRealProcesses = true
   package static let services = ExternalService.Kind.allCases.map(\.rawValue)
 
@@ -48,6 +52,8 @@ extension ExternalSettings: ProgramSettings {
       Key(
         "threads", \.command.shufflesThreads, .word(["in_order": false, "random": true]),
         "Which thread of a process runs next: the one that has waited longest, or a random one, which finds races.")
+      Key("allow_crashes", \.command.allowedCrashes, .patterns, ProcessCrash.allowance).otherwise("none")
+        .written { !$0.command.allowedCrashes.isEmpty }
       Key(
         "time", \.command.isRealTime, .word(["virtual": false, "real": true]),
         "With `real`, the processes run in real time, and the run cannot be repeated. This is also how they run if the system does not allow `ptrace`."
@@ -94,11 +100,27 @@ extension ExternalSettings: ProgramSettings {
   package var realTimeReason: String? { command.isRealTime ? nil : VirtualMachine.obstacle }
 
   package func without(node: Int) -> ExternalSettings? {
-    var names = nodes
-    let name = names.remove(at: node)
+    // The nodes get new names.
+    let (rest, names) = (nodes.filter { $0 != nodes[node] }, Self.nodeNames(count: nodes.count - 1))
     var settings = ExternalSettings(names)
-    (settings.command, settings.variants) = (command, variants)
-    settings.own = own.filter { $0.name != name }
+    settings.command = command
+    settings.variants = variants
+    settings.own = own.compactMap { other in
+      rest.firstIndex(of: other.name).map { Other(name: names[$0], command: other.command) }
+    }
+    return settings
+  }
+
+  package func portable(in folder: String) -> ExternalSettings {
+    func portable(_ command: ProcessCommand) -> ProcessCommand {
+      var command = command
+      command.words = ProcessCommand.portable(command.words, in: folder)
+      return command
+    }
+    var settings = self
+    settings.command = portable(command)
+    settings.own = own.map { Other(name: $0.name, command: portable($0.command)) }
+    settings.variants = variants.map { Other(name: $0.name, command: portable($0.command)) }
     return settings
   }
 
@@ -123,6 +145,8 @@ extension ExternalSettings: ProgramSettings {
       seed: seed, programs: programs(nil),
       workload: requests.flatMap { scenario.workload?.requests($0, nodes: nodes.count) }, telemetry)
     simulation.variants = variants.map { programs($0.command) }
+    // A client or a service cannot tell a copy from a second request, and Maelstrom never sends one.
+    simulation.kindsWithoutCopies = [ExternalMessage.Kind.request, .reply, .service].map(\.rawValue)
     return simulation
   }
 
@@ -134,8 +158,15 @@ extension ExternalSettings: ProgramSettings {
     ExternalPlan(
       workload: scenario.workload?.type.flatMap { ExternalWorkload(rawValue: $0) } ?? .echo,
       names: scenario.processNames, nodes: nodes.count, clients: scenario.workload?.clients ?? 0,
-      timeout: scenario.workload?.timeout ?? .seconds(1), logs: scenario.workload?.operations.keys.count ?? 0)
+      timeout: scenario.workload?.timeout ?? .seconds(1), logs: scenario.workload?.operations.keys.count ?? 0,
+      topology: scenario.workload?.topology ?? .grid)
   }
+}
+
+extension Scenario.Measure {
+  static let messagesPerOperation = Scenario.Measure(
+    "messages_per_operation", .count, needsOperations: true,
+    "The messages between nodes, and between nodes and services, for each operation of a client.")
 }
 
 extension Format<[String]> {

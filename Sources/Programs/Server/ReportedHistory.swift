@@ -6,7 +6,7 @@ import World
 
 /// The operations that clients report themselves, as JSON lines with the fields of Jepsen's histories:
 ///
-///     {"type": "invoke", "f": "write", "key": "x", "value": 3, "process": 0}
+///     {"type": "invoke", "f": "write", "key": "x", "value": 3, "server": "n1", "process": 0}
 ///     {"type": "ok", "process": 0}
 ///
 /// Each line takes effect at the virtual time at which it is written.
@@ -57,6 +57,8 @@ struct ReportedHistory: Sendable {
       guard let value = json["value"] else { return "a `value`" }
       fields.append(("value", value))
     }
+    if let server = json["server"] { fields.append(("server", server)) }
+    if let thread = json["process"] { fields.append(("thread", thread)) }
     let event = HistoryEvent(
       operation: count, kind: .invoke, at: now, process: client, name: name,
       fields: fields.map { .init(name: $0, value: Self.value($1)) })

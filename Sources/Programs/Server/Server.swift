@@ -29,7 +29,9 @@ package struct Server: Program {
     guard host.role != nil else { return [] }
     let peers = host.network.stack.connections.map { "\($0.local.port) ↔ \(host.cluster.name(of: $0.remote))" }
     return (status.has(0) ? [("role", .word("leader"))] : [])
-      + [("connections", .text(peers.joined(separator: ", "))), ("last output", .text(host.lastLines.last ?? ""))]
+      + [
+        ("connections", .text(peers.joined(separator: ", "))), ("last output", .text(host.recentOutput.last ?? "")),
+      ]
   }
 }
 

@@ -1,5 +1,6 @@
 import Node
 import Primitives
+import Processes
 import Scenarios
 import Telemetry
 import World
@@ -8,14 +9,14 @@ import World
 package struct ServerChecker: ProgramChecker {
   package typealias Watched = Server
 
-  private var output = ProcessOutput()
+  private var report = ProcessReport()
   /// nil unless clients report their operations themselves.
   private var reported: ReportedHistory?
   /// The names of the nodes whose setup command is running, by process.
   private var settingUp: [Int: String] = [:]
-  package private(set) var notRepeatable: String?
-  package private(set) var violations: [Violation] = []
-  package var isViolated: Bool { !violations.isEmpty }
+  package var processes: ProcessReport? { report }
+  package var violations: [Violation] { report.violations }
+  package var isViolated: Bool { report.endsRun }
 
   init(clientsReport: Bool) { reported = clientsReport ? ReportedHistory() : nil }
 
@@ -25,25 +26,27 @@ package struct ServerChecker: ProgramChecker {
   ) {
     let host = program.host
     let name = host.cluster.names[process]
-    var problem = host.problem
+    var failure = host.failure
     if process < host.cluster.nodes, !host.hasEverBeenSetUp || !settingUp.isEmpty {
       settingUp[process] = host.hasEverBeenSetUp ? nil : name
     }
     for (text, isHighlighted) in host.lines {
-      output.append(text, of: process, at: now, isHighlighted: isHighlighted)
+      report.output.append(text, of: process, at: now, isHighlighted: isHighlighted)
       if process >= host.cluster.nodes, text.hasPrefix("{"),
         let expected = reported?.take(text, of: process, at: now)
       {
-        problem =
-          problem
-          ?? ServerProblem(
-            invariant: "history-is-valid", detail: "wrote '\(text.prefix(200))'; expected \(expected)")
+        let detail = "wrote '\(text.prefix(200))'; expected \(expected)"
+        failure = failure ?? ProcessFailure(violating: "history-is-valid", detail)
       }
     }
-    if notRepeatable == nil, let doubt = host.doubt { notRepeatable = "\(name) \(doubt)" }
-    guard let problem, violations.count < Violation.most else { return }
-    violations.append(
-      Violation(invariant: problem.invariant, at: now, process: process, detail: "\(name) \(problem.detail)"))
+    report.startedFiles.formUnion(host.startedFiles)
+    if report.notRepeatable == nil, let doubt = host.doubt { report.notRepeatable = "\(name) \(doubt)" }
+    guard let failure else { return }
+    switch failure.cause {
+    case .program(let invariant):
+      report.violate(StaticText(stringLiteral: invariant), on: process, at: now, "\(name) \(failure.detail)")
+    case .limit(let limit): report.meet(limit: limit, at: now, "\(name) \(failure.detail)")
+    }
   }
 
   package mutating func observeCrash(process: Int, at now: Instant) {
@@ -54,14 +57,12 @@ package struct ServerChecker: ProgramChecker {
   package mutating func finish(at end: Instant) {
     reported?.abandon(of: nil, HistoryEvent.runEnded, at: end)
     guard violations.isEmpty, let (process, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
-    violations.append(
-      Violation(
-        invariant: "process-starts", at: end, process: process,
-        detail: "\(name) never started its server, because its setup command was still running when the run ended"))
+    report.violate(
+      "process-starts", on: process, at: end,
+      "\(name) never started its server, because its setup command was still running when the run ended")
   }
 
   package func complete(_ recording: inout Recording) {
-    recording.output = output
     if let reported { recording.history = reported.events }
   }
 

@@ -14,7 +14,7 @@ final class CommandClient: HostRole {
     var errors: [String] = []
   }
 
-  /// Further operations fail at once, because each one is a real process.
+  /// Each operation is a real process.
   private static let mostCalls = 100
 
   private let settings: ServerSettings
@@ -22,7 +22,6 @@ final class CommandClient: HostRole {
   private let readsLists: Bool
   /// In the order of their deadlines.
   private var calls: [Call] = []
-  private var refused: [RequestID] = []
 
   init(_ settings: ServerSettings, timeout: Nanoseconds, readsLists: Bool) {
     self.settings = settings
@@ -30,13 +29,17 @@ final class CommandClient: HostRole {
     self.readsLists = readsLists
   }
 
-  var deadline: Instant { refused.isEmpty ? calls.first?.deadline ?? .never : .zero }
+  var deadline: Instant { calls.first?.deadline ?? .never }
 
   func begin(_ operation: ServerOperation, _ request: RequestID, on host: ServerHost) throws {
     guard let command = settings.client.operations[operation.kind] else {
       preconditionFailure("a scenario has a command for each operation of its workload")
     }
-    guard calls.count < Self.mostCalls else { return refused.append(request) }
+    guard calls.count < Self.mostCalls else {
+      throw ProcessFailure(
+        limit: "\(Self.mostCalls) commands at a time",
+        "was to run another command; give the workload more clients, a lower rate or a shorter timeout")
+    }
     let values = operation.placeholders
     try host.log("[\(request.rawValue)] $ \(host.expand(command.command.line, values))")
     let process = try host.launch(
@@ -48,10 +51,6 @@ final class CommandClient: HostRole {
   }
 
   func advance(on host: ServerHost, _ effects: inout Effects<Server>) throws {
-    for request in exchange(&refused, with: []) {
-      effects.append(
-        .reply(request, ServerOutcome(.fail, error: "the client runs \(Self.mostCalls) commands already")))
-    }
     for var call in exchange(&calls, with: []) {
       let (output, errors) = (call.process.takeText(), call.process.takeErrors())
       for line in output + errors { try host.log("[\(call.request.rawValue)] \(line)") }
@@ -59,7 +58,9 @@ final class CommandClient: HostRole {
       call.errors += errors
       if let end = call.process.end {
         // A shell exits with 127 if it does not find a program.
-        if end.hangs || end == .exited(127) { throw host.problem(end, of: call.process, "ran a command that ") }
+        if end.hangs || end == .exited(127) {
+          throw host.failure(after: end, of: call.process, subject: "ran a command that ")
+        }
         let outcome = try call.command.outcome(
           of: call.operation.kind, end, call.output, call.errors, readsLists: readsLists)
         effects.append(.reply(call.request, outcome))
@@ -97,6 +98,6 @@ final class ProgramClient: HostRole {
     guard let process else { return }
     for line in process.takeText() { try host.log(line) }
     for line in process.takeErrors() { try host.log("(standard error) \(line)") }
-    if let end = process.end, end != .exited(0) { throw host.problem(end, of: process) }
+    if let end = process.end, end != .exited(0) { throw host.failure(after: end, of: process) }
   }
 }

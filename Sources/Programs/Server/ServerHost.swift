@@ -19,21 +19,13 @@ extension HostRole {
   func begin(_ operation: ServerOperation, _ request: RequestID, on host: ServerHost) {}
 }
 
-/// Something that no process may do, whatever it is for.
-struct ServerProblem: Error {
-  let invariant: StaticText
-  /// Words that follow the name of the host.
-  let detail: String
-}
-
 /// A server has exited, and was allowed to.
 struct ServerExit: Error {}
 
 /// A host in all of its incarnations: the machine with its disk and its sockets. The simulation uses it from one thread.
 final class ServerHost: @unchecked Sendable {
   private static let timer = TimerID(0)
-  /// How many lines of output explain the end of a process, and how many lines it may write in one virtual second.
-  private static let shownLines = 5
+  /// How many lines a process may write in one virtual second.
   private static let mostLines = 200_000
 
   let cluster: ServerCluster
@@ -50,18 +42,21 @@ final class ServerHost: @unchecked Sendable {
   /// Whether the disk has the files and the result of the setup command.
   var isSetUp = false { didSet { if isSetUp { hasEverBeenSetUp = true } } }
   private(set) var hasEverBeenSetUp = false
+  /// The `files` of the scenario as they were last written to the disk.
+  var writtenFiles: [String: String] = [:]
   /// When a write or a sync has last failed in this incarnation.
   private(set) var diskErrorAt: Instant?
   /// The seed of this incarnation.
   private var seed: UInt64 = 0
   /// When the machine has to run next, and when the timer fires.
   private var (runAt, timerAt) = (Instant.never, Instant.never)
-  private(set) var lastLines: [String] = []
+  private(set) var recentOutput = RecentOutput()
   private var flood = (second: Int64(0), lines: 0)
 
   // What the checker reads after each step.
   private(set) var lines: [(text: String, isHighlighted: Bool)] = []
-  private(set) var problem: ServerProblem?
+  private(set) var failure: ProcessFailure?
+  private(set) var startedFiles: [String] = []
   /// Why a repetition of the run may differ; nil if it cannot.
   private(set) var doubt: String?
 
@@ -80,13 +75,16 @@ final class ServerHost: @unchecked Sendable {
     let machine = try machine ?? VirtualMachine(image, network)
     self.machine = machine
     machine.setDisk(isFull: isDiskFull)
-    if disk == nil { disk = HostedDisk(NodeFolder(path: machine.root + MachineImage.workingFolder)) }
+    if disk == nil { disk = HostedDisk(NodeFolder(path: machine.root, fixed: image.paths)) }
     disk?.recover(recovered, losesWrites: !hasPower)
     if !hasPower || recovered.isNewDisk {
       for folder in MachineImage.temporaryFolders { NodeFolder(path: machine.root + folder).wipe() }
     }
     if recovered.isNewDisk { isSetUp = false }
-    (hasPower, diskErrorAt, lastLines, network.refusal) = (true, nil, [], nil)
+    hasPower = true
+    diskErrorAt = nil
+    recentOutput = RecentOutput()
+    network.refusal = nil
   }
 
   /// Kills all processes, and returns the packets that close their connections.
@@ -110,7 +108,8 @@ final class ServerHost: @unchecked Sendable {
     _ input: Input<Server>, _ makeRole: () -> any HostRole, _ context: inout StepContext,
     _ effects: inout Effects<Server>
   ) {
-    (lines, problem) = ([], nil)
+    lines = []
+    failure = nil
     network.stack.clock = context.monotonic
     do {
       switch input {
@@ -135,10 +134,11 @@ final class ServerHost: @unchecked Sendable {
       setTimer(&effects)
     } catch {
       if !(error is ServerExit) {
-        problem = error as? ServerProblem ?? ServerProblem(invariant: "process-starts", detail: "\(error)")
+        failure = error as? ProcessFailure ?? ProcessFailure(violating: "process-starts", "\(error)")
       }
       effects.append(.exit("the program ended"))
     }
+    startedFiles = machine?.takeStartedFiles().compactMap(image.realPath(of:)) ?? []
     for line in lines { context.fold(Array(line.text.utf8)) }
   }
 
@@ -205,43 +205,21 @@ final class ServerHost: @unchecked Sendable {
 
   func log(_ line: String, isHighlighted: Bool = false) throws {
     lines.append((line, isHighlighted))
-    if !line.isEmpty { lastLines = lastLines.suffix(Self.shownLines - 1) + [line] }
+    recentOutput.append(line, at: clock)
     let second = clock.nanoseconds / 1_000_000_000
     flood = (second, (second == flood.second ? flood.lines : 0) + 1 + line.utf8.count / 500)
     guard flood.lines > Self.mostLines else { return }
-    throw ServerProblem(
-      invariant: "process-waits",
-      detail: "wrote more than \(Self.mostLines) lines, or 100 MB, in one virtual second")
+    throw ProcessFailure(
+      limit: "the amount of output", "wrote more than \(Self.mostLines) lines, or 100 MB, in one virtual second")
   }
 
   /// Describes the end of a process that should not have ended, with what may have caused it.
-  func problem(_ end: ProcessEnd, of process: VirtualProcess, _ what: String = "") -> ServerProblem {
-    var sentences = [what + end.description]
-    if end == .exited(0) { sentences.append("A server has to stay in the foreground") }
-    if let refusal = network.refusal { sentences.append("It had tried to \(refusal)") }
-    if let call = process.refusedCall {
-      sentences.append(
-        "It had made the system call \(call), which is not available on virtual time; turn off the feature that needs it"
-      )
-    }
-    let output = lastLines.map { $0.prefix(300) }.joined(separator: "\n")
-    sentences += Self.hints.filter { TextPattern($0.key)?.find(in: output) != nil }.map(\.value)
-    if !output.isEmpty {
-      sentences.append("output.log has its output, which ends: " + output.replacing("\n", with: " ⏎ "))
-    }
-    return ServerProblem(
-      invariant: end.hangs ? "process-waits" : "process-runs", detail: sentences.joined(separator: ". "))
+  func failure(after end: ProcessEnd, of process: VirtualProcess, subject: String = "") -> ProcessFailure {
+    var remarks = end == .exited(0) ? ["A server has to stay in the foreground"] : []
+    if let refusal = network.refusal { remarks.append("It had tried to \(refusal)") }
+    return recentOutput.failure(
+      after: end, of: process, subject: subject, remarks: remarks, isIsolated: true, at: clock)
   }
-
-  /// What programs write if they need something that a machine does not have.
-  private static let hints: KeyValuePairs = [
-    #"(?i)\b(be|as|needs?|requires?) (root|superuser)|operation not permitted|\b(set(res|re|e)?[ug]id|chown)\b"#:
-      "Programs run as an ordinary user, and cannot become root or another user",
-    #"(?i)\b(cuda|gpu|nvidia)|/dev/dri"#: "A node has no GPU",
-    #"(?i)read-only file system"#: "The real machine's files are read-only; a node keeps its own in /data",
-    #"(?i)name or service not known|name resolution|no such host|not resolve|unknownhost"#:
-      "Only the names of the scenario's hosts can be resolved",
-  ]
 }
 
 extension VirtualProcess {

@@ -43,7 +43,7 @@ extension ServerSettings.Program {
         "A command that runs before the server if the node's disk is empty. What it writes is durable.")
       Key(
         "files", \.files, placeholders.texts.checked(checkNames),
-        "Files that are created in `/data` before `setup`, with their texts: `{server.conf: \"id ${number}\"}`."
+        "Files that are created in `/data` before `setup`, with their texts: `{server.conf: \"id ${number}\"}`. Those of a variant are written when a node starts it."
       ).otherwise("none")
       Key("environment", \.environment, placeholders.texts, "More environment variables, for servers and clients.")
         .otherwise("none")
@@ -54,6 +54,8 @@ extension ServerSettings.Program {
         "on_exit", \.mayExit, .word(["violation": false, "restart": true]),
         "Whether a server that exits by itself violates `safety`, or is restarted. It may always exit within ten seconds after an error of its disk."
       )
+      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowance).otherwise("none")
+        .written { !$0.allowedCrashes.isEmpty }
       Key("leader", \.leader, Leadership.keys.format, Leadership.keys.explanation).listing(Leadership.keys)
         .otherwise("none")
       Key(
@@ -132,16 +134,6 @@ extension OperationCommand {
       }
     }
   }
-}
-
-extension Format<TextPattern> {
-  fileprivate static let pattern = Format(
-    read: { field throws(ScenarioError) in
-      let expected = "a regular expression, such as '^OK$'"
-      guard let pattern = TextPattern(try field.text(expected)) else { throw field.mismatch(expected: expected) }
-      return pattern
-    },
-    write: { Spelling.quoted($0.text) }, schema: ["type": "string"])
 }
 
 extension Format<String> {

@@ -84,10 +84,9 @@ struct OperationCommand: Hashable, Sendable {
     let words = answer.split { $0.isWhitespace || $0 == "," }
     let values = words.compactMap { Int64($0).map(HistoryValue.integer) }
     guard values.count == words.count, readsLists || values.count <= 1 else {
-      throw ServerProblem(
-        invariant: "output-is-valid",
-        detail:
-          "ran `get`, which printed '\(answer.prefix(200))'; expected \(readsLists ? "integers" : "an integer") or nothing. "
+      throw ProcessFailure(
+        violating: "output-is-valid",
+        "ran `get`, which printed '\(answer.prefix(200))'; expected \(readsLists ? "integers" : "an integer") or nothing. "
           + "Unless the server has damaged the value, give `get` a pattern for `ok`, `absent` or `fail`")
     }
     let value: HistoryValue = values.isEmpty ? .none : readsLists ? .list(values) : values[0]

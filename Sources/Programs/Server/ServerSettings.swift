@@ -21,6 +21,7 @@ package struct ServerSettings: Hashable, Sendable {
     var environment: [String: String] = [:]
     var shufflesThreads = false
     var mayExit = false
+    var allowedCrashes: [TextPattern] = []
     var leader: Leadership?
     var highlight: TextPattern?
 
@@ -50,7 +51,9 @@ extension ServerSettings: ProgramSettings {
   package static let hasClients = true
   package static let operationsKey: String? = "a workload"
   package static let workloads = [
-    WorkloadType("commands", isStore: true), WorkloadType("own", isStore: true, isGenerated: false),
+    WorkloadType(
+      "commands", isStore: true, mix: [.get: 50_000, .put: 50_000, .delete: 0, .cas: 0, .append: 0, .add: 0]),
+    WorkloadType("own", isStore: true, isGenerated: false),
   ]
   package static let measures: [Scenario.Measure] = []
   package static let usesRealProcesses = true
@@ -83,6 +86,12 @@ extension ServerSettings: ProgramSettings {
 
   /// Commands name other nodes, so none can be removed.
   package func without(node: Int) -> ServerSettings? { nil }
+
+  package func portable(in place: String) -> ServerSettings {
+    var settings = self
+    settings.folder = relativePath(folder, from: place)
+    return settings
+  }
 
   package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {
     guard section != nil else {

@@ -1,0 +1,58 @@
+import Primitives
+
+/// Finds a message storm: nodes that answer each other's messages with ever more messages. Such a run would not end.
+///
+/// A message that a node sends in reaction to another node or to a service costs one unit. Time, requests of clients, and messages that
+/// nodes send of their own accord add to the budget, enough for a flood over all links with acknowledgments.
+struct MessageBudget: Sendable {
+  static let invariant: StaticString = "no-message-storm"
+
+  /// The budget at the start. Time alone restores it at this rate per second, and not beyond it.
+  private static let base: Int64 = 20_000
+  /// Bounds the real time until a storm is found, however long the run was calm.
+  private static let most: Int64 = 200_000
+
+  /// How many messages the nodes may send of their own accord at one moment. A storm that timers drive grows beyond that.
+  private static let mostAtOnce = 50_000
+
+  private let nodes: Int64
+  private var own = (count: 0, at: Instant.zero)
+  private var balance = Self.base
+  private var refilledAt = Instant.zero
+  /// The reactions by type, since the balance was last at its base or above.
+  private var reactions: [String: Int] = [:]
+
+  init(nodes: Int) { self.nodes = Int64(nodes) }
+
+  mutating func noteRequest() { add(4 * nodes * nodes) }
+
+  /// Returns a description of the storm if this message is one too many.
+  mutating func noteOwnMessage(ofType type: String, at now: Instant) -> String? {
+    add(4)
+    own = (own.at == now ? own.count + 1 : 1, now)
+    guard own.count == Self.mostAtOnce else { return nil }
+    return
+      "and the other nodes have sent \(HumanFormat.count(UInt64(own.count))) messages at one moment, the last of "
+      + "the type `\(type)`; a node may forward what it has forwarded before"
+  }
+
+  private mutating func add(_ units: Int64) { balance = min(Self.most, balance + units) }
+
+  /// Returns a description of the storm if the budget is used up with this message.
+  mutating func noteReaction(ofType type: String, at now: Instant) -> String? {
+    let earned = (now - refilledAt).count / (1_000_000_000 / Self.base)
+    if earned > 0 {
+      balance = max(balance, min(Self.base, balance + earned))
+      refilledAt = now
+    }
+    if balance >= Self.base { reactions.removeAll(keepingCapacity: true) }
+    balance -= 1
+    reactions[type, default: 0] += 1
+    guard balance == 0, let (type, count) = reactions.max(by: { ($0.value, $0.key) < ($1.value, $1.key) }) else {
+      return nil
+    }
+    return
+      "and the other nodes have sent \(HumanFormat.count(UInt64(count))) messages of the type `\(type)` in reaction "
+      + "to each other, far more than requests and timers explain; a node may forward what it has forwarded before"
+  }
+}

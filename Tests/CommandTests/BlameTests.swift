@@ -1,0 +1,196 @@
+import Foundation
+import Testing
+
+/// Whether the end of a process is the program's violation, a limit of Faultline, or allowed.
+@Suite("Who is to blame", .enabled(if: ServerRun.isPossible))
+struct BlameTests {
+  private static func child(diesOf signal: String) -> String {
+    "import signal\nif os.fork() == 0: sleep(2); os.kill(os.getpid(), signal.\(signal))"
+  }
+
+  @Test(
+    "The crash of any process violates safety", arguments: ["SIGSEGV", "SIGABRT", "SIGBUS", "SIGILL", "SIGFPE"])
+  func crash(signal: String) throws {
+    let run = try ServerRun(Self.child(diesOf: signal))
+    #expect(run.answer.status == 1, "\(run.text)")
+    #expect(run.lines == ["(python3 died of \(signal))"])
+  }
+
+  @Test("Processes may end each other", arguments: ["SIGTERM", "SIGKILL"])
+  func termination(signal: String) throws {
+    #expect(try ServerRun(Self.child(diesOf: signal)).answer.status == 0)
+  }
+
+  @Test(
+    "A scenario allows only the crashes that it names",
+    arguments: [("python3", Int32(0)), ("SIGSEGV", 0), ("[SIGABRT, helper]", 1)])
+  func allowed(names: String, status: Int32) throws {
+    let run = try ServerRun(Self.child(diesOf: "SIGSEGV"), "cluster.server.allow_crashes=\(names)")
+    #expect(run.answer.status == status, "\(run.text)")
+  }
+
+  @Test("A server that may exit may still not crash", arguments: [("sys.exit(1)", Int32(0)), ("os.abort()", 1)])
+  func restarts(end: String, status: Int32) throws {
+    #expect(try ServerRun("sleep(8); \(end)", "cluster.server.on_exit=restart").answer.status == status)
+  }
+
+  @Test(
+    "The report of a race detector or a sanitizer violates safety",
+    arguments: [
+      ("WARNING: DATA RACE", Int32(1)), ("==7==ERROR: AddressSanitizer: heap-use-after-free on address 0x1", 1),
+      ("WARNING: ThreadSanitizer: data race (pid=7)", 1), ("a.c:3:5: runtime error: signed integer overflow", 1),
+      ("built with AddressSanitizer: no", 0), ("recovered: runtime error: index out of range", 0),
+    ])
+  func reports(line: String, status: Int32) throws {
+    let run = try ServerRun("print('\(line)', file=sys.stderr)")
+    #expect(run.answer.status == status, "\(run.text)")
+  }
+
+  @Test(
+    "A limit of Faultline makes a run inconclusive, and is named",
+    arguments: [
+      ("os.setuid(0)", "(no root)"), ("open('/dev/nvidia0')", "(no GPU)"),
+      ("import ctypes; sys.exit(ctypes.CDLL(None).syscall(425, 1, 0))", "(the system call io_uring_setup)"),
+      ("socket(AF_INET, SOCK_RAW, 112)", "(the system call socket)"),
+      ("os.mkfifo('pipe'); open('pipe')", "(waiting in openat)"),
+      ("print('\\n' * 300000)", "(the amount of output)"),
+    ])
+  func limits(program: String, limit: String) throws {
+    let run = try ServerRun(program)
+    #expect(run.answer.status == 2, "\(run.text)")
+    #expect(run.text.contains("it met a limit of Faultline \(limit)"), "\(run.text)")
+    #expect(!run.text.contains("✓"))
+  }
+
+  @Test(
+    "A refused call that the server has done without does not excuse a later exit",
+    arguments: ["[os.stat('.') for _ in range(500)]", "sleep(10)"])
+  func handledRefusal(work: String) throws {
+    let run = try ServerRun(
+      "import ctypes; ctypes.CDLL(None).syscall(206, 1, 0); \(work); sys.exit('error: lease 7 is not yet valid')")
+    #expect(run.answer.status == 1, "\(run.text)")
+    #expect(!run.text.contains("io_setup"))
+  }
+
+  @Test(
+    "The verdict quotes the line that says why a server has ended",
+    arguments: [
+      (
+        "panic: tocommit(9) is out of range",
+        #"goroutine 1 [running]:\n" + "main.f(0x1)\n\t/a.go:3 +0x1\n" * 300 + ""#
+      ),
+      (
+        "Caused by: java.io.IOException: No snapshot found",
+        #"\tat a.B.c(B.java:3)\n\t... 3 more\nERROR Exiting JVM with code 1"#
+      ),
+      ("a.rb:3:in `f`: no leader (RuntimeError)", #"\tfrom a.rb:7:in `g`\n" * 9 + ""#),
+      ("[ERROR] Unknown database", #"[ERROR] Aborting\n[Note] Shutdown complete"#),
+    ])
+  func reason(line: String, rest: String) throws {
+    let run = try ServerRun(
+      "print('an error at the start'); sleep(1); print('\(line)'); print(\"\(rest)\"); sys.exit(2)")
+    #expect(run.text.contains("It wrote “\(line)”."), "\(run.text)")
+  }
+}
+
+@Suite("What a node can reach", .enabled(if: ServerRun.isPossible))
+struct IsolationTests {
+  /// Runs a command on a node, after a script has prepared the scenario's folder. Returns the lines of its output.
+  private static func lines(of command: String, after script: String, in folder: String) throws -> [String] {
+    let scenario = "{faultline: 1, name: s, duration: 2s, expect: [safety], cluster: {nodes: 1, program: server}}"
+    try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
+    try command.write(toFile: "\(folder)/node.py", atomically: true, encoding: .utf8)
+    let run =
+      "\(Tool.path) run s.yaml --quiet --no-report --set 'cluster.server.command=python3 -Su /scenario/node.py; sleep 9'"
+    let answer = try Tool.run(["-c", script.replacing("RUN", with: run)], in: folder, program: "/bin/sh")
+    try #require(answer.status == 0, "\(answer.text)")
+    let log = try #require(try Tool.files(in: "\(folder)/results").first { $0.key.hasSuffix("output.log") })
+    return String(decoding: log.value, as: UTF8.self).split(separator: "\n").map {
+      String($0.split(separator: "| ")[1])
+    }
+  }
+
+  private static let attempt = """
+    import errno, os, socket
+    def attempt(call, *arguments):
+        try: call(*arguments); print("ok")
+        except OSError as error: print(errno.errorcode[error.errno])
+
+    """
+
+  @Test(
+    "Under root, a node cannot read what only root may read", .enabled(if: geteuid() == 0),
+    arguments: ["755", "700"])
+  func rootsFiles(mode: String) throws {
+    try Tool.within { folder in
+      let lines = try Self.lines(
+        of: Self.attempt + "for name in 'open', 'secret', 'group': attempt(open, '/scenario/' + name)",
+        after: "touch open secret group; chmod 600 secret; chmod 060 group; chmod \(mode) .; RUN", in: folder)
+      #expect(lines == ["ok", "EACCES", "EACCES"])
+    }
+  }
+
+  @Test("A node reaches no real process through a socket or a pipe in a mounted folder")
+  func realEndpoints() throws {
+    try Tool.within { folder in
+      let listener = """
+        import os, socket, subprocess, sys
+        os.umask(0)
+        stream, datagram = socket.socket(1), socket.socket(1, 2)
+        stream.bind("stream"); stream.listen(); datagram.bind("datagram"); os.mkfifo("pipe")
+        pipe = os.open("pipe", os.O_RDWR); os.write(pipe, b"secret")
+        sys.exit(subprocess.run(sys.argv[1:]).returncode or os.read(pipe, 99) != b"secret")
+        """
+      try listener.write(toFile: "\(folder)/real.py", atomically: true, encoding: .utf8)
+      let node = """
+        connect = lambda path: attempt(socket.socket(1).connect, path)
+        os.symlink("/scenario/stream", "link"); connect("/scenario/stream"); connect("link")
+        attempt(socket.socket(1, 2).sendto, b"x", "/scenario/datagram")
+        attempt(socket.socket(1, 2).sendmsg, [b"x"], [], 0, "../scenario/datagram")
+        pipe = os.open("/scenario/pipe", os.O_RDWR); attempt(os.write, pipe, b"x"); attempt(os.read, pipe, 9)
+        connect("/proc/self/fd/%d" % os.open("link", os.O_PATH))
+        own = socket.socket(1); own.bind("own"); own.listen(); connect("own")
+        connect("/proc/self/fd/%d/own" % os.open(".", os.O_PATH))
+        # A decoy at the path that the name of a deleted folder leads to.
+        os.makedirs("/tmp/a/b"); os.mkdir("/tmp/scenario"); open("/tmp/scenario/stream", "w"); os.mkdir("x")
+        os.symlink("/tmp/a/b", "x (deleted)"); os.chdir("x"); os.rmdir("../x"); connect("../../scenario/stream")
+        # An address that the kernel can read and a tracer cannot.
+        import ctypes, mmap
+        page = mmap.mmap(-1, 4096, mmap.MAP_PRIVATE, mmap.PROT_WRITE); page.write(b"\\1\\0/scenario/stream")
+        client, address = socket.socket(1), ctypes.byref(ctypes.c_char.from_buffer(page))
+        print(ctypes.CDLL(None).connect(client.fileno(), address, 110))
+        """
+      let lines = try Self.lines(of: Self.attempt + node, after: "\(ServerRun.python) real.py RUN", in: folder)
+      #expect(lines == Array(repeating: "EACCES", count: 6) + ["ENOENT", "ok", "ok", "ENOENT", "-1"])
+    }
+  }
+
+  @Test(
+    "All files of a node are on its disk, except the temporary ones",
+    arguments: [("crash", "[b'x', b'x', b'x', b'x']"), ("power", "[b'', b'', b'', b'x']"), ("wipe", "['ENOENT']")])
+  func disk(fault: String, files: String) throws {
+    let program = """
+      import time
+      paths = ["/var/lib/db/a", "/var/tmp/a", "/srv/a", "/var/lib/db/synced"]
+      if time.time() % 100 > 1:
+          found = [attempt(lambda: open(path, "rb").read()) for path in paths]
+          print(["ENOENT"] if set(found) == {"ENOENT"} else found, gethostbyname("n1"), os.path.isdir("/var/log"))
+      else:
+          for path in paths: os.makedirs(os.path.dirname(path), exist_ok=True); file = os.open(path, 65); os.write(file, b"x")
+          os.fsync(file)
+      """
+    let run = try ServerRun(program, "faults=[{at: 1s, for: 1s, \(fault): n1}]", "disks={budget: unlimited}")
+    #expect(run.lines == ["\(files) 10.0.0.1 True"], "\(run.text)")
+  }
+
+  @Test("A variant's files replace the others, and are durable")
+  func variantFiles() throws {
+    let run = try ServerRun(
+      "print(open('conf').read(), open('state').read()); file = open('state', 'w'); file.write('changed'); file.flush(); os.fsync(file)",
+      "cluster.server.files={conf: one, state: first}",
+      "cluster.variants={next: {server: {files: {conf: two, state: first}}}}",
+      "faults=[{at: 1s, rolling_restart: {nodes: all, each: 500ms, between: 500ms, variant: next}}, {at: 5s, for: 1s, power: n1}]"
+    )
+    #expect(run.lines == ["one first", "two changed", "two changed"], "\(run.text)")
+  }
+}

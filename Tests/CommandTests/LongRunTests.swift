@@ -1,0 +1,65 @@
+import Foundation
+import Testing
+
+@Suite("Repeating and interrupting real processes", .enabled(if: ServerRun.isPossible))
+struct LongRunTests {
+  private static func write(_ command: String, duration: String = "3s", as name: String = "s", in folder: String)
+    throws
+  {
+    let scenario = """
+      {faultline: 1, name: \(name), duration: \(duration), expect: [safety],
+      cluster: {nodes: 1, program: server, server: {command: '\(command)'}}}
+      """
+    try scenario.write(toFile: "\(folder)/\(name).yaml", atomically: true, encoding: .utf8)
+  }
+
+  @Test("`--twice` exits with 3 if a server does not repeat, and shows the line that differs")
+  func twice() throws {
+    try Tool.within { folder in
+      try Self.write("sleep 1; true | readlink /proc/self/fd/0; exec sleep 99", in: folder)
+      let answer = try Tool.run("run", "s.yaml", "--twice", in: folder)
+      #expect(answer.status == 3)
+      #expect(answer.errors.matches(of: /(first|second) .* n1 writes: pipe:/).count == 2, "\(answer.errors)")
+    }
+  }
+
+  @Test("`replay` names the script that has changed since the run")
+  func replay() throws {
+    try Tool.within { folder in
+      try Self.write("sh /scenario/server.sh", in: folder)
+      try "echo one; exec sleep 99".write(toFile: "\(folder)/server.sh", atomically: true, encoding: .utf8)
+      let run = try #require(
+        try Tool.object(Tool.run("run", "s.yaml", "--format", "json", in: folder).output)["artifacts"] as? String)
+      let summary = try Tool.object(String(contentsOfFile: "\(folder)/\(run)/summary.json", encoding: .utf8))
+      let machine = try #require(summary["machine"] as? [String: Any])
+      #expect(Set(machine.keys) == ["kernel", "processor", "executables"])
+      #expect(try Tool.run("replay", run, in: folder).status == 0)
+      try "echo two; exec sleep 99".write(toFile: "\(folder)/server.sh", atomically: true, encoding: .utf8)
+      let answer = try Tool.run("replay", run, in: folder)
+      #expect(answer.status == 65)
+      #expect(answer.errors.contains("cannot be repeated: \(folder)/server.sh has changed\n"), "\(answer.errors)")
+    }
+  }
+
+  @Test(
+    "A signal ends a run, and keeps its output, the finished runs and their JUnit file",
+    arguments: [("INT", "while sleep 1; do :; done"), ("TERM", "while :; do :; done"), ("TERM", "mkfifo p; cat p")])
+  func interruption(signal: String, rest: String) throws {
+    try Tool.within { folder in
+      try Self.write("sleep 99", as: "a", in: folder)
+      try Self.write("echo started; sleep 1; \(rest)", duration: "100h", as: "b", in: folder)
+      let script = """
+        \(Tool.path) run a.yaml b.yaml --jobs 1 --junit junit.xml --out out & run=$!
+        until grep -qs started out/b/1-unfinished/output.log; do kill -0 $run || exit; sleep 0.1; done
+        kill -\(signal) $run; wait $run
+        """
+      let answer = try Tool.run(["-c", script], in: folder, program: "/bin/sh")
+      #expect(answer.status == 130, "\(answer.text)")
+      let files = try Tool.files(in: folder).mapValues { String(decoding: $0, as: UTF8.self) }
+      #expect(files["out/b/1-unfinished/output.log"] == "0.000000000 n1 | started\n")
+      #expect(files["junit.xml"]?.contains("<testsuite name=\"a\" tests=\"1\"") == true)
+      #expect(files.keys.contains { $0.hasPrefix("out/a/1-") && $0.hasSuffix("summary.json") })
+      #expect(!files.keys.contains { $0.hasPrefix("out/a/1-unfinished") })
+    }
+  }
+}

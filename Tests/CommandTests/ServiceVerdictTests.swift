@@ -1,0 +1,240 @@
+import Foundation
+import Testing
+
+/// Verdicts about real servers with few and slow clients. Each broken cluster has a correct twin.
+@Suite(
+  "Outages and health of servers",
+  .enabled(if: ServerRun.isPossible && FileManager.default.isExecutableFile(atPath: "/usr/bin/redis-server")))
+struct ServiceVerdictTests {
+  private static let durable = "exec redis-server --protected-mode no --appendonly yes --appendfsync always"
+
+  /// - Parameter before: a line of the shell that runs before Redis.
+  private static func run(before: String = ":", host: String = "${server}", _ settings: String...) throws
+    -> Tool.Answer
+  {
+    let scenario = """
+      faultline: 1
+      name: s
+      duration: 12s
+      cluster:
+        nodes: 1
+        program: server
+        server:
+          command: '\(before); touch started; \(durable)'
+          client:
+            get: {command: 'redis-cli -e -h \(host) get ${key}'}
+            put: {command: 'redis-cli -e -h \(host) set ${key} ${value}', fail: Could not connect}
+      workload: {type: commands, rate: 10/s, keys: 4, start: 1s}
+      faults: [{at: 4s, for: 1s, crash: n1}]
+      expect: [safety, linearizable, recovers: {within: 2s}]
+      """
+    return try Tool.within { folder in
+      try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
+      return try Tool.run(
+        ["run", "s.yaml", "--artifacts", "none"] + settings.flatMap { ["--set", $0] }, in: folder)
+    }
+  }
+
+  private static func seconds(after words: String, in answer: Tool.Answer) throws -> Double {
+    let rest = try #require(answer.text.split(separator: words).dropFirst().first, "\(answer.text)")
+    return try #require(Double(rest.prefix { $0 != " " }), "\(answer.text)")
+  }
+
+  @Test("A correct server passes", arguments: [1, 3])
+  func twin(nodes: Int) throws {
+    let answer = try Self.run(
+      "cluster.nodes=\(nodes)", "workload.rate=20/s", "expect=[safety, recovers: {within: 2s}]")
+    #expect(answer.status == 0, "\(answer.text)")
+  }
+
+  @Test("A recovery of 20 s is reported as that at any rate", arguments: [1, 2, 4])
+  func slowRecovery(rate: Int) throws {
+    let answer = try Self.run(
+      before: "test ! -e started || sleep 20", "duration=40s", "workload.rate=\(rate)/s",
+      "expect=[recovers: {within: 10s}]")
+    #expect(answer.status == 1)
+    #expect((20...26).contains(try Self.seconds(after: "missed recovers: ", in: answer)))
+  }
+
+  @Test("An outage is not cut into pieces, and says how exact it is")
+  func outage() throws {
+    let answer = try Self.run(
+      "duration=30s", "workload.rate=2/s", "faults.0.for=20s", "expect=[{measure: unavailability, at_most: 5s}]")
+    #expect(answer.status == 1)
+    #expect((19...24).contains(try Self.seconds(after: "missed unavailability: max ", in: answer)))
+    #expect(answer.text.contains("at this rate of operations"))
+  }
+
+  private static let staysDown = "if [ ${name} = n2 -a -e started ]; then exec sleep 999; fi"
+
+  @Test("Recovery is owed by each server")
+  func serverStaysDown() throws {
+    let answer = try Self.run(
+      before: Self.staysDown, "cluster.nodes=2", "faults.0.crash=n2", "expect=[recovers: {within: 2s}]")
+    #expect(answer.status == 1)
+    #expect(answer.text.contains("no operation on n2 succeeded"), "\(answer.text)")
+  }
+
+  @Test("Recovery is owed for each key")
+  func shardStaysDown() throws {
+    let answer = try Self.run(
+      before: Self.staysDown, host: "$(case ${key} in k[01]) echo n1;; *) echo n2;; esac)", "cluster.nodes=2",
+      "faults.0.crash=n2")
+    #expect(answer.status == 1)
+    #expect(answer.text.contains("the key k2"), "\(answer.text)")
+  }
+
+  @Test("A server that never serves makes the run inconclusive")
+  func neverJoins() throws {
+    let answer = try Self.run(before: "test ${name} = n1 || exec sleep 999", "cluster.nodes=3", "faults.0.crash=n2")
+    #expect(answer.status == 2)
+    #expect(answer.text.contains("is inconclusive: n2 and n3 served none of"), "\(answer.text)")
+    #expect(answer.text.contains("Connection refused"))
+  }
+
+  @Test("A cluster that does not serve before the first fault is not blamed", arguments: [1, 5])
+  func lateStart(delay: Int) throws {
+    let answer = try Self.run(before: "test -e started || { touch started; sleep 9; }; sleep \(delay)")
+    #expect(answer.status == 2)
+    #expect(
+      answer.text.contains("was not serving") && answer.text.contains("before the first fault"), "\(answer.text)")
+  }
+
+  @Test("A loss of power after the last read is not judged")
+  func neverRead() throws {
+    let answer = try Self.run("workload.stop=3s", "faults=[{at: 5s, for: 1s, power: n1}]", "expect=[linearizable]")
+    #expect(answer.status == 2)
+    #expect(answer.text.contains("the fault “power” at 5 s was not judged"), "\(answer.text)")
+  }
+
+  @Test("A server that dies again after it has recovered does not pass", arguments: [true, false])
+  func relapse(expectsRecovery: Bool) throws {
+    let answer = try Self.run(
+      before: "test ! -e started || { (sleep 1.5; redis-cli client pause 99000) & }",
+      expectsRecovery ? "expect=[recovers: {within: 2s}]" : "expect=[safety]")
+    #expect(answer.status == (expectsRecovery ? 1 : 2))
+    #expect(answer.text.contains("while no fault was active"), "\(answer.text)")
+  }
+
+  @Test("A key that is never served makes the run inconclusive")
+  func unassignedKey() throws {
+    let answer = try Self.run(host: "$(case ${key} in k3) echo 127.0.0.1;; *) echo n1;; esac)")
+    #expect(answer.status == 2)
+    #expect(answer.text.contains("on the key k3 failed"), "\(answer.text)")
+  }
+
+  @Test("`recovery_time` covers a key that stays unserved")
+  func recoveryOfShard() throws {
+    let answer = try Self.run(
+      before: Self.staysDown, host: "$(case ${key} in k[01]) echo n1;; *) echo n2;; esac)", "cluster.nodes=2",
+      "faults.0.crash=n2", "expect=[{measure: recovery_time, at_most: 2s}]")
+    #expect(answer.status == 1, "\(answer.text)")
+  }
+
+  @Test("The page lists the operations of the proof and the fault, however much the server logs")
+  func story() throws {
+    let scenario = """
+      {faultline: 1, name: s, duration: 5s, expect: [linearizable], faults: [{at: 3s, for: 200ms, power: n1}],
+      workload: {type: commands, rate: 8/s, mix: {put: 20%, get: 80%}, keys: 2, start: 500ms},
+      cluster: {nodes: 1, program: server, server: {highlight: changed,
+        command: "seq -f 'changed %g' 40; exec redis-server --protected-mode no", client: {
+        get: {command: 'redis-cli -e -h n1 get ${key}'}, put: {command: 'redis-cli -e -h n1 set ${key} ${value}'}}}}}
+      """
+    try Tool.within { folder in
+      try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
+      #expect(try Tool.run("run", "s.yaml", in: folder).status == 1)
+      let page = try #require(try Tool.files(in: folder).first { $0.key.hasSuffix("report.html") })
+      let story = try #require(
+        String(decoding: page.value, as: UTF8.self).firstMatch(of: /(?s)How it came to this.*?<\/ol>/)
+      ).output
+      for words in ["wrote k0", "↯ power of n1", "got nothing", "changed 40"] {
+        #expect(story.contains(words), "\(story)")
+      }
+    }
+  }
+}
+
+/// The clients of these tests only report a history, so that its times are exact.
+@Suite("Clients with a history of their own", .enabled(if: ServerRun.isPossible))
+struct ReportedServiceTests {
+  /// - Parameter steps: Python that calls `write(outcome, pause)`.
+  private static func run(_ steps: String, faults: String = "[]", expect: String = "[safety]") throws -> ServerRun {
+    let program = """
+      import json
+      def write(outcome, pause, **more):
+          say(type="invoke", **dict(f="write", key="x", value=1) | more); sleep(0.01)
+          say(type=outcome, error="refused", **more); sleep(pause)
+      def read(outcome, pause): write(outcome, pause, f="read", value=1)
+      def say(**event): print(json.dumps(event))
+      if name == "c1":
+          \(steps)
+      """
+    return try ServerRun(
+      program, "cluster.server.client={command: python3 -Su /scenario/node.py}", "workload={type: own}",
+      "faults=\(faults)", "expect=\(expect)")
+  }
+
+  @Test(
+    "A thread, a server or a client without a success is named",
+    arguments: [
+      (
+        "[write(['ok', 'fail'][n % 2], 1, process=n % 2) for n in range(6)]",
+        "process 1 of c1 had no success in 3 operations"
+      ),
+      (
+        "[write(['ok', 'fail'][n % 2], 1, server='n%d' % (n % 2)) for n in range(6)]",
+        "n1 served none of 3 operations"
+      ),
+      ("write('info', 1)", "no operation succeeded; the last error was: refused"),
+      ("pass", "no client began an operation"),
+    ])
+  func unserved(steps: String, words: String) throws {
+    let run = try Self.run(steps)
+    #expect(run.answer.status == 2)
+    #expect(run.text.contains(words), "\(run.text)")
+  }
+
+  @Test(
+    "An outage lasts to the next success, and a bound within the back-off is not judged",
+    arguments: [("5s", Int32(1)), ("10s", 2), ("16s", 0)])
+  func backoff(bound: String, status: Int32) throws {
+    let run = try Self.run(
+      "write('ok', 1); [write('fail', pause) for pause in (1, 2, 4, 8)]; write('ok', 1)",
+      expect: "[{measure: unavailability, at_most: \(bound)}]")
+    #expect(run.answer.status == status, "\(run.text)")
+    #expect(run.text.contains("max 15.1 s (at least 7.05 s at this rate of operations)"), "\(run.text)")
+  }
+
+  @Test(
+    "Failures between successes do not add up to a long outage",
+    arguments: [
+      "[(write('fail', 0.3), read('ok', 0.3), read('fail', 0.3), write('ok', 0.3)) for _ in range(8)]; read('ok', 0)",
+      "[(write('fail', 0.3), read('ok', 0.1), read('fail', 0.1), write('ok', 0.1), write('fail', 0.1), read('ok', 0))"
+        + " for _ in range(8)]; write('ok', 0)",
+      "say(type='invoke', f='write', key='x', value=1, process=1); sleep(0.4); write('ok', 0.6, process=0); "
+        + "say(type='info', process=1); sleep(5); write('ok', 0, process=1)",
+    ])
+  func sporadic(steps: String) throws {
+    let run = try Self.run(steps, expect: "[{measure: unavailability, at_most: 1500ms}]")
+    #expect(run.answer.status == 0, "\(run.text)")
+  }
+
+  @Test(
+    "A fault that the clients could not have seen is not judged",
+    arguments: [
+      ("write('ok', 9); write('ok', 0)", "{measure: unavailability, at_most: 1s}", "clients paused for 3.00 s"),
+      ("write('ok', 4); write('fail', 0)", "safety", "c1 stopped after a failure at 4"),
+      ("write('ok', 9); write('ok', 1); read('ok', 0)", "linearizable", "was not read after it"),
+    ])
+  func unseen(steps: String, expectation: String, words: String) throws {
+    let run = try Self.run(steps, faults: "[{at: 3s, for: 3s, crash: n1}]", expect: "[\(expectation)]")
+    #expect(run.answer.status == 2)
+    #expect(run.text.contains(words), "\(run.text)")
+  }
+
+  @Test("An outage that has not ended is never within its bound")
+  func openOutage() throws {
+    let run = try Self.run("write('ok', 15); write('fail', 1)", expect: "[{measure: unavailability, at_most: 10s}]")
+    #expect(run.answer.status == 2, "\(run.text)")
+  }
+}
