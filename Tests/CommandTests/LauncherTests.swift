@@ -13,21 +13,21 @@ struct LauncherTests {
       for name in ["home/Sources", "bin"] {
         try FileManager.default.createDirectory(atPath: "\(folder)/\(name)", withIntermediateDirectories: true)
       }
-      try FileManager.default.copyItem(atPath: "\(Tool.root)/faultline", toPath: "\(folder)/home/faultline")
+      try Tool.install("\(Tool.root)/faultline", as: "\(folder)/home/faultline")
       try write("one", to: "home/Sources/a.swift")
       try write("package", to: "home/Package.swift")
       try write(".build/\n", to: "home/.gitignore")
-      try write(
-        """
-        #!/bin/sh
-        [ "$1" = build ] || { echo "Swift version 6.2"; exit; }
-        echo build >>"\(folder)/builds"
-        mkdir -p .build/release
-        printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "${FAULTLINE_COMMIT:-unknown}" >.build/release/faultline
-        chmod +x .build/release/faultline
+      try Tool.install(
+        script: """
+          #!/bin/sh
+          [ "$1" != test ] || { cat "\(folder)/results"; exit "$(cat "\(folder)/code")"; }
+          [ "$1" = build ] || { echo "Swift version 6.2"; exit; }
+          echo build >>"\(folder)/builds"
+          mkdir -p .build/release
+          printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "${FAULTLINE_COMMIT:-unknown}" >.build/release/faultline
+          chmod +x .build/release/faultline
 
-        """, to: "bin/swift")
-      try shell("chmod +x bin/swift")
+          """, as: "\(folder)/bin/swift")
     }
 
     func write(_ text: String, to name: String) throws {
@@ -68,6 +68,30 @@ struct LauncherTests {
       try copy.write("two", to: "home/Sources/a.swift")
       try copy.shell("touch -d 2001-01-01 home/Sources/a.swift && home/faultline run x")
       #expect(copy.builds == 2)
+    }
+  }
+
+  /// The end of the output of `swift test`, its exit code, and what the launcher prints. They are no arguments of the test,
+  /// because arguments are printed, and these would count as results.
+  private static let endings = [
+    ("✔ Test run with 2 tests in 1 suite passed after 1 seconds.", 0, "1 passed, 0 failed, 1 skipped"),
+    (
+      "✘ Test c() recorded an issue at C.swift:3: 1 == 2\n↳ why\n✘ Test c() failed after 1 seconds with 1 issue.\n"
+        + "✘ Test run with 3 tests in 1 suite failed after 1 seconds with 1 issue.", 1,
+      "✘ Test c() recorded an issue at C.swift:3: 1 == 2\n↳ why\n1 passed, 1 failed, 1 skipped"
+    ),
+    ("Fatal error: boom", 1, "Fatal error: boom\n1 passed, 1 failed, 1 skipped"),
+  ]
+
+  @Test("`test` prints the failures and one closing line, and keeps the exit code", arguments: 0..<3)
+  func summary(number: Int) throws {
+    let (end, code, expected) = Self.endings[number]
+    try Tool.within { (folder: String) throws -> Void in
+      let copy = try Copy(in: folder)
+      let begin = "◇ Test a() started.\n✔ Test a() passed after 1 seconds.\n➜ Test b() skipped.\n"
+      try copy.write(begin + end + "\n", to: "results")
+      try copy.write("\(code)", to: "code")
+      #expect(try copy.shell("home/faultline test; echo $?") == "\(expected)\n\(code)")
     }
   }
 
