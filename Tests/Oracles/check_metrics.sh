@@ -1,7 +1,7 @@
 #!/bin/sh
 # Hands a run's metrics.om to Prometheus, which must turn it into blocks: `check_metrics.sh DIR...`.
 # Exit 0: accepted. 1: refused, with promtool's words. 2: nothing was named. Where promtool is not
-# installed, the check is skipped with a printed reason and exit 0.
+# installed, the exit code is 69.
 set -u
 
 if [ $# -eq 0 ]; then
@@ -9,8 +9,8 @@ if [ $# -eq 0 ]; then
   exit 2
 fi
 if ! command -v promtool >/dev/null 2>&1; then
-  echo "skipped: check_metrics needs promtool (Debian package prometheus)"
-  exit 0
+  echo "check_metrics needs promtool (Debian package prometheus)" >&2
+  exit 69
 fi
 
 scratch=$(mktemp -d) || exit 1

@@ -4,7 +4,7 @@
     faultline schema > schema.json; check_schema.py schema.json FILE ...
 
 Exit 0: the schema is one, all its references lead somewhere, and every file is accepted. 1: something does not hold, with the
-file and the place. If a Python package is missing, the check is skipped with a printed reason and exit 0.
+file and the place. If a Python package is missing, the exit code is 69.
 """
 import json
 import sys
@@ -13,8 +13,8 @@ try:
     from jsonschema import Draft202012Validator
     from ruamel.yaml import YAML
 except ImportError as missing:
-    print(f"skipped: check_schema needs the Python packages jsonschema and ruamel.yaml ({missing})")
-    sys.exit(0)
+    print(f"check_schema needs the Python packages jsonschema and ruamel.yaml ({missing})", file=sys.stderr)
+    sys.exit(69)
 
 with open(sys.argv[1]) as file:
     schema = json.load(file)

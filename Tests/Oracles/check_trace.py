@@ -10,7 +10,7 @@ Then the spans are judged together: ids are unique, each trace has one root, eac
 trace and began no later, and nothing ends before it began.
 
 Exit 0: everything holds. 1: something does not, with file and line. 2: nothing was named. Where the package
-`opentelemetry-proto` is missing, the check is skipped with a printed reason and exit 0.
+`opentelemetry-proto` is missing, the exit code is 69.
 """
 import base64
 import json
@@ -22,8 +22,8 @@ try:
     from google.protobuf import json_format
     from opentelemetry.proto.trace.v1 import trace_pb2
 except ImportError as missing:
-    print(f"skipped: check_trace needs the Python package opentelemetry-proto ({missing})")
-    sys.exit(0)
+    print(f"check_trace needs the Python package opentelemetry-proto ({missing})", file=sys.stderr)
+    sys.exit(69)
 
 ID_BYTES = {"traceId": 16, "spanId": 8, "parentSpanId": 8}
 TEXT_INTEGERS = {"startTimeUnixNano", "endTimeUnixNano", "timeUnixNano", "intValue", "asInt", "count", "zeroCount"}
