@@ -165,6 +165,20 @@ struct IsolationTests {
     }
   }
 
+  @Test("The system calls of 32-bit code, which would not be traced, are refused")
+  func otherArchitecture() throws {
+    // The code is `getpid`: mov eax, 20; int 0x80; ret. A kernel without 32-bit calls answers it with SIGSEGV.
+    let program = """
+      import ctypes, mmap
+      libc = ctypes.CDLL(None)
+      code = mmap.mmap(-1, 4096, mmap.MAP_PRIVATE, 7); code.write(bytes.fromhex("b814000000cd80c3"))
+      getpid = ctypes.CFUNCTYPE(ctypes.c_int)(ctypes.addressof(ctypes.c_char.from_buffer(code)))
+      if not os.fork(): libc.signal(11, libc._exit); os._exit(getpid() != -errno.ENOSYS)
+      print("refused" if os.waitstatus_to_exitcode(os.wait()[1]) in (0, 11) else "made")
+      """
+    #expect(try ServerRun(program).lines == ["refused"])
+  }
+
   @Test(
     "All files of a node are on its disk, except the temporary ones",
     arguments: [("crash", "[b'x', b'x', b'x', b'x']"), ("power", "[b'', b'', b'', b'x']"), ("wipe", "['ENOENT']")])

@@ -41,6 +41,19 @@ struct LongRunTests {
     }
   }
 
+  @Test("A node cannot have a file outside of its mounts hashed")
+  func hashedFiles() throws {
+    try Tool.within { folder in
+      try Self.write("/bin/true /usr/..\(Tool.root)/Package.swift; exec sleep 99", in: folder)
+      #expect(try Tool.run("run", "s.yaml", in: folder).status == 0)
+      let summary = try #require(try Tool.files(in: folder).first { $0.key.hasSuffix("summary.json") }).value
+      let machine = try #require(
+        try Tool.object(String(decoding: summary, as: UTF8.self))["machine"] as? [String: Any])
+      let paths = try #require(machine["executables"] as? [[String: String]]).compactMap { $0["path"] }
+      #expect(paths.contains { $0.hasSuffix("/true") } && !paths.contains { $0.hasSuffix("Package.swift") })
+    }
+  }
+
   @Test(
     "A signal ends a run, and keeps its output, the finished runs and their JUnit file",
     arguments: [("INT", "while sleep 1; do :; done"), ("TERM", "while :; do :; done"), ("TERM", "mkfifo p; cat p")])
@@ -51,7 +64,8 @@ struct LongRunTests {
       let script = """
         \(Tool.path) run a.yaml b.yaml --jobs 1 --junit junit.xml --out out & run=$!
         until grep -qs started out/b/1-unfinished/output.log; do kill -0 $run || exit; sleep 0.1; done
-        kill -\(signal) $run; wait $run
+        # Twice, as `timeout` does. The shell would report a process that has ended already.
+        kill -\(signal) $run; kill -\(signal) $run 2>/dev/null; wait $run
         """
       let answer = try Tool.run(["-c", script], in: folder, program: "/bin/sh")
       #expect(answer.status == 130, "\(answer.text)")
