@@ -93,7 +93,7 @@ extension ExpectationEvaluator {
 
   /// `2.10 s after the last heal`
   private func words(_ wait: ClientMeasures.Wait, after heal: Instant) -> String {
-    guard wait.since - heal < ClientMeasures.shortestOutage else {
+    guard wait.since == heal else {
       return "\(text(wait.time)) after the first request, which came \(text(wait.since - heal)) after \(healed)"
     }
     let precision = wait.least < wait.time ? " (at least \(text(wait.least)) at this rate of operations)" : ""

@@ -91,6 +91,17 @@ struct BlameTests {
       "print('an error at the start'); sleep(1); print('\(line)'); print(\"\(rest)\"); sys.exit(2)")
     #expect(run.text.contains("It wrote “\(line)”."), "\(run.text)")
   }
+
+  @Test(
+    "The verdict about a crash quotes its report, and no older line",
+    arguments: [
+      ("print('crashed by signal: 11'); print('register\\n' * 80)", "It wrote “crashed by signal: 11”"),
+      ("pass", "died of SIGSEGV. Seed"),
+    ])
+  func reasonOfCrash(report: String, words: String) throws {
+    let run = try ServerRun("print('cannot raise a limit'); sleep(3); \(report); os.kill(os.getpid(), 11)")
+    #expect(run.text.contains(words), "\(run.text)")
+  }
 }
 
 @Suite("What a node can reach", .enabled(if: ServerRun.isPossible))

@@ -83,6 +83,7 @@ struct MaelstromTests {
       ("refuses-reads", "broadcast", 2, "answered none of the reads"),
       ("storms", "broadcast", 1, "messages of the type `tell`"),
       ("storms-service", "echo", 1, "messages of the type `write`"),
+      ("floods", "echo", 1, "50,000 messages within 100 ms, the last of the type `tell`"),
       ("invents-offsets", "kafka", 1, "returned 999999 as the committed offset"),
       ("crashes", "echo", 1, "python3 died of SIGSEGV"),
     ])

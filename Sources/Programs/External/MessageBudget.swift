@@ -12,11 +12,13 @@ struct MessageBudget: Sendable {
   /// Bounds the real time until a storm is found, however long the run was calm.
   private static let most: Int64 = 200_000
 
-  /// How many messages the nodes may send of their own accord at one moment. A storm that timers drive grows beyond that.
-  private static let mostAtOnce = 50_000
+  /// How many messages the nodes may send of their own accord in one window. A storm that timers drive grows beyond that. The
+  /// window is longer than an instant, because virtual time passes while a program writes.
+  private static let mostInWindow = 50_000
+  private static let window = Nanoseconds.milliseconds(100)
 
   private let nodes: Int64
-  private var own = (count: 0, at: Instant.zero)
+  private var own = (count: 0, since: Instant.zero)
   private var balance = Self.base
   private var refilledAt = Instant.zero
   /// The reactions by type, since the balance was last at its base or above.
@@ -29,11 +31,12 @@ struct MessageBudget: Sendable {
   /// Returns a description of the storm if this message is one too many.
   mutating func noteOwnMessage(ofType type: String, at now: Instant) -> String? {
     add(4)
-    own = (own.at == now ? own.count + 1 : 1, now)
-    guard own.count == Self.mostAtOnce else { return nil }
+    if now - own.since >= Self.window { own = (0, now) }
+    own.count += 1
+    guard own.count == Self.mostInWindow else { return nil }
     return
-      "and the other nodes have sent \(HumanFormat.count(UInt64(own.count))) messages at one moment, the last of "
-      + "the type `\(type)`; a node may forward what it has forwarded before"
+      "and the other nodes have sent \(HumanFormat.count(UInt64(own.count))) messages within "
+      + "\(HumanFormat.duration(Self.window.count)), the last of the type `\(type)`; a node may forward what it has forwarded before"
   }
 
   private mutating func add(_ units: Int64) { balance = min(Self.most, balance + units) }

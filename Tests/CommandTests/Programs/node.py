@@ -34,6 +34,8 @@ def answer(body, sender):
     global neighbors
     match body["type"]:
         case "echo":
+            for number in range(60_000 if mode == "floods" else 0):
+                send(nodes[nodes.index(name) - 1], type="tell", element=number)
             if mode == "crashes" and os.fork() == 0:
                 os.kill(os.getpid(), 11)
             return {"echo": body["echo"]}
