@@ -7,6 +7,7 @@
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
@@ -135,6 +136,15 @@ static bool refuse(vt_machine *machine, thread *thread) {
   return answer(thread, -ENOSYS);
 }
 
+/// A child that is not traced would run on real time, and outlive the run.
+static bool handle_clone(vt_machine *machine, thread *thread) {
+  uint64_t flags = thread->registers.rdi;
+  // The flags are the first word of `clone_args`.
+  bool is_readable = thread->registers.orig_rax == SYS_clone || read_memory(thread, flags, &flags, sizeof flags);
+  if (!is_readable) return answer(thread, -EFAULT);
+  return flags & CLONE_UNTRACED ? refuse(machine, thread) : true;
+}
+
 // MARK: All calls
 
 #define CALL(name, ...) [SYS_##name] = {#name, __VA_ARGS__}
@@ -153,6 +163,7 @@ static const struct {
   CALL(timerfd_gettime, handle_timerfd),
   // Threads, processes and signals
   CALL(futex, handle_futex), CALL(sched_yield, handle_yield), CALL(execve, handle_exec), CALL(execveat, handle_exec),
+  CALL(clone, handle_clone), CALL(clone3, handle_clone),
   CALL(exit_group, handle_exit), CALL(wait4, handle_wait), CALL(waitid, handle_wait),
   CALL(getpid, handle_identity, NOT_ISOLATED), CALL(gettid, handle_identity, NOT_ISOLATED),
   CALL(getppid, handle_identity, NOT_ISOLATED), CALL(kill, handle_kill), CALL(tkill, handle_kill),
@@ -175,7 +186,8 @@ static const struct {
   CALL(getsockopt, handle_descriptor, ISOLATED), CALL(setsockopt, handle_descriptor, ISOLATED),
   CALL(ioctl, handle_descriptor, ISOLATED), CALL(socket, handle_new_socket, ISOLATED), CALL(mmap, handle_mapping),
   CALL(sync, sync_everything), CALL(syncfs, sync_everything), CALL(msync, sync_mapping),
-  CALL(truncate, note_truncation),
+  CALL(truncate, note_truncation), CALL(getdents64, handle_descriptor, ISOLATED), CALL(open, handle_open, ISOLATED),
+  CALL(openat, handle_open, ISOLATED), CALL(openat2, handle_open, ISOLATED), CALL(creat, handle_open, ISOLATED),
   // The machine
   CALL(getrandom, handle_random), CALL(getrusage, handle_resources), CALL(times, handle_resources),
   CALL(sysinfo, handle_resources), CALL(getcpu, handle_resources), CALL(sched_getaffinity, handle_resources),
@@ -189,7 +201,7 @@ static const struct {
   CALL(tee, refuse),
   CALL(adjtimex, refuse), CALL(clock_adjtime, refuse),
   // Calls that may wait in the kernel. They are listed for their names.
-  CALL(open, NULL), CALL(openat, NULL), CALL(flock, NULL), CALL(fcntl, NULL), CALL(semop, NULL), CALL(semtimedop, NULL),
+  CALL(flock, NULL), CALL(fcntl, NULL), CALL(semop, NULL), CALL(semtimedop, NULL),
   CALL(msgsnd, NULL), CALL(msgrcv, NULL), CALL(mq_timedsend, NULL), CALL(mq_timedreceive, NULL),
 };
 

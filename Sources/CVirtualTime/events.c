@@ -51,6 +51,7 @@ static void handle_exit_event(vt_machine *machine, thread *thread) {
   while (wait_for(machine, thread) >= 0) {}
   uint64_t cleared = thread->cleared;
   remove_thread(machine, thread);
+  wake_for_dead_owners(machine);
   if (cleared) wake(machine, process, cleared, 1 << 30, ~0u, false);
   // The first thread may have ended before.
   for (size_t place = 0; place < machine->thread_count; place++) {

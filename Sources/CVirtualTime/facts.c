@@ -5,8 +5,10 @@
 #define _GNU_SOURCE
 #include "host.h"
 #include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,9 +104,14 @@ static bool is_installed(const thread *thread) {
   return *path ? !strncmp(path, "/usr/", 5) : has_path(thread, (int)registers->rdi, "/usr/", path);
 }
 
-static void hide_machine(vt_machine *machine, const thread *thread, struct stat *status) {
-  inode *inode = find_inode(machine, status->st_dev, status->st_ino);
+static inode *show_inode(vt_machine *machine, dev_t device, ino_t number) {
+  inode *inode = find_inode(machine, device, number);
   if (!inode->shown_number) inode->shown_number = ++machine->shown_inodes;
+  return inode;
+}
+
+static void hide_machine(vt_machine *machine, const thread *thread, struct stat *status) {
+  inode *inode = show_inode(machine, status->st_dev, status->st_ino);
   bool is_on_disk = status->st_dev == machine->disk_device;
   bool is_own = is_own_device(machine, status->st_dev) || S_ISSOCK(status->st_mode) || S_ISFIFO(status->st_mode);
   // The size of a folder in memory tells the number of its entries.
@@ -134,6 +141,39 @@ bool handle_status(vt_machine *machine, thread *thread) {
   hide_machine(machine, thread, &status);
   write_memory(thread, address, &status, sizeof status);
   return true;
+}
+
+// MARK: Folders
+
+static int compare_names(const struct dirent64 **one, const struct dirent64 **other) {
+  return strcmp((*one)->d_name, (*other)->d_name);
+}
+
+/// Lists a mounted folder in the order of its names. The real order depends on the file system, and on how the folder was
+/// filled. The position of the descriptor is the number of entries that were listed.
+bool list_folder(vt_machine *machine, thread *thread, const open_file *folder) {
+  struct statfs system;
+  struct dirent64 **entries;
+  if (is_own_device(machine, folder->status.st_dev)) return true;
+  if (fstatfs(folder->copy, &system) || system.f_type == PROC_SUPER_MAGIC) return true;
+  off_t next = lseek(folder->copy, 0, SEEK_CUR);
+  int count = next < 0 ? -1 : scandirat64(folder->copy, ".", &entries, NULL, compare_names);
+  if (count < 0) return true;
+  buffer listed = {0};
+  for (; next < count && listed.count + entries[next]->d_reclen <= (unsigned)thread->registers.rdx; next++) {
+    struct dirent64 *entry = entries[next];
+    entry->d_ino = show_inode(machine, folder->status.st_dev, entry->d_ino)->shown_number;
+    entry->d_off = next + 1;
+    char *record = memset(extend(&listed, entry->d_reclen), 0, entry->d_reclen);
+    memcpy(record, entry, offsetof(struct dirent64, d_name) + strlen(entry->d_name));
+  }
+  int64_t result = listed.count || next >= count ? (int64_t)listed.count : -EINVAL;
+  if (!write_memory(thread, thread->registers.rsi, listed.bytes, listed.count)) result = -EFAULT;
+  if (result > 0) lseek(folder->copy, next, SEEK_SET);
+  while (count--) free(entries[count]);
+  free(entries);
+  free(listed.bytes);
+  return answer(thread, result);
 }
 
 // MARK: /proc

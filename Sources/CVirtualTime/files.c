@@ -155,6 +155,20 @@ static bool write_to_output(vt_machine *machine, thread *thread, const buffers *
   return answer(thread, -EFAULT);
 }
 
+/// Sends on a Unix socket without blocking in the kernel.
+static bool send_at_once(vt_machine *machine, thread *thread, const open_file *file) {
+  if (!may_wait(thread, file)) return true;
+  if (!is_ready(file, POLLOUT)) return wait_until_ready(machine, thread, file, POLLOUT);
+  struct user_regs_struct call = thread->registers;
+  if (call.orig_rax == SYS_write || call.orig_rax == SYS_writev) return true;
+  *(call.orig_rax == SYS_sendmsg ? &call.rdx : &call.r10) |= MSG_DONTWAIT;
+  if (perform_instead(machine, thread, call) != -EAGAIN) return true;
+  // A socket without a peer is ready even if the receiver that the call names is full.
+  rewind_call(thread);
+  block(machine, thread, ROOM, machine->monotonic + SECOND / 1000);
+  return false;
+}
+
 static bool handle_write(vt_machine *machine, thread *thread, const open_file *file) {
   const struct user_regs_struct *registers = &thread->registers;
   bool is_vector = registers->orig_rax == SYS_writev || registers->orig_rax == SYS_pwritev;
@@ -162,25 +176,16 @@ static bool handle_write(vt_machine *machine, thread *thread, const open_file *f
   if (!find_buffers(thread, registers->rsi, registers->rdx, is_vector, &data)) return true;
   if (S_ISREG(file->status.st_mode)) return write_to_file(machine, thread, file, data.size);
   if (file->inode->output) return write_to_output(machine, thread, &data, file->inode->output);
-  if (!may_wait(thread, file) || !is_stream(file)) return true;
+  if (!is_stream(file)) return S_ISSOCK(file->status.st_mode) ? send_at_once(machine, thread, file) : true;
+  if (!may_wait(thread, file)) return true;
   if (!is_ready(file, POLLOUT)) return wait_until_ready(machine, thread, file, POLLOUT);
   return data.size > ATOMIC_WRITE && data.size > thread->progress ? transfer_part(machine, thread, &data) : true;
-}
-
-/// A message may carry descriptors, so it is not sent in parts. The program learns how much of a long one was sent.
-static bool send_message(vt_machine *machine, thread *thread, const open_file *file) {
-  if (!may_wait(thread, file) || !is_stream(file)) return true;
-  if (!is_ready(file, POLLOUT)) return wait_until_ready(machine, thread, file, POLLOUT);
-  struct user_regs_struct call = thread->registers;
-  call.rdx |= MSG_DONTWAIT;
-  perform_instead(machine, thread, call);
-  return true;
 }
 
 // MARK: All calls
 
 static bool handle_file(vt_machine *machine, thread *thread, const open_file *file) {
-  if (is_real_pipe(machine, file)) return answer(thread, -EACCES);
+  if (is_real_pipe(machine, &file->status)) return answer(thread, -EACCES);
   int error = machine->network && S_ISSOCK(file->status.st_mode) ? check_destinations(machine, thread) : 0;
   if (error) return answer(thread, -error);
   switch (thread->registers.orig_rax) {
@@ -197,7 +202,10 @@ static bool handle_file(vt_machine *machine, thread *thread, const open_file *fi
   case SYS_pwrite64:
   case SYS_pwritev:
   case SYS_sendto: return handle_write(machine, thread, file);
-  case SYS_sendmsg: return send_message(machine, thread, file);
+  // A message may carry descriptors, so it is not sent in parts. The program learns how much of a long one was sent.
+  case SYS_sendmsg:
+  case SYS_sendmmsg: return send_at_once(machine, thread, file);
+  case SYS_getdents64: return list_folder(machine, thread, file);
   case SYS_ftruncate:
   case SYS_fallocate: return resize_file(machine, thread, file);
   case SYS_fsync:

@@ -56,6 +56,19 @@ int wake(vt_machine *machine, const process *process, uint64_t address, int coun
   return wake_or_move(machine, process, address, count, bits, is_shared, 0, 0);
 }
 
+void wake_for_dead_owners(vt_machine *machine) {
+  // The kernel has marked the mutex, but finds no waiter in its own queue.
+  const uint32_t mark = FUTEX_WAITERS | FUTEX_OWNER_DIED;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *waiter = machine->threads[place];
+    uint32_t value;
+    if (waiter->waits != FUTEX || !waiter->is_shared || (uint32_t)waiter->registers.rdx == mark) continue;
+    if (!read_memory(waiter, waiter->address, &value, sizeof value) || value != mark) continue;
+    answer(waiter, 0);
+    make_ready(machine, waiter);
+  }
+}
+
 /// FUTEX_WAKE_OP: changes one futex, wakes threads on another, and on the first one if its old value compares as asked.
 static int wake_with_operation(vt_machine *machine, thread *thread, bool is_shared) {
   const struct user_regs_struct *registers = &thread->registers;

@@ -43,6 +43,8 @@ typedef enum {
   SYNC,
   /// `due`. The thread was interrupted while it computed, so that others can run.
   COMPUTATION,
+  /// `due`. The receiver of a datagram had no room, so the thread makes its call again.
+  ROOM,
   /// The other threads of its process: the first thread of a process ends last.
   LAST,
 } wait_kind;
@@ -272,10 +274,12 @@ const char *isolate(const vt_settings *);
 /// Whether the files of this device belong to the machine, and not to the real one.
 bool is_own_device(const vt_machine *, dev_t);
 /// Whether the file is a named pipe of the real machine.
-bool is_real_pipe(const vt_machine *, const open_file *);
+bool is_real_pipe(const vt_machine *, const struct stat *);
 /// Checks the addresses to which the thread's call connects or sends, on a Unix socket. Returns the `errno` with which the
 /// call has to fail, or 0.
 int check_destinations(const vt_machine *, const thread *);
+/// Refuses to open a named pipe of the real machine, which a real process at its other end would notice.
+bool handle_open(vt_machine *, thread *);
 
 // threads.c
 process *add_process(vt_machine *, vt_program *, pid_t, process *parent);
@@ -343,6 +347,8 @@ bool is_in_clock_page(uint64_t address);
 // futex.c
 bool handle_futex(vt_machine *, thread *);
 int wake(vt_machine *, const process *, uint64_t address, int count, uint32_t bits, bool is_shared);
+/// Wakes the threads that wait for a robust mutex whose owner has just ended.
+void wake_for_dead_owners(vt_machine *);
 
 // files.c
 int copy_descriptor(const thread *, int descriptor);
@@ -365,6 +371,8 @@ void forget_files(thread *);
 bool has_ready_file(thread *);
 bool handle_poll(vt_machine *, thread *);
 void end_file_wait(vt_machine *, thread *);
+/// Lets the kernel carry out a call that no longer blocks, if it reports how much of its timeout is left until `due`.
+void report_time_left(vt_machine *, thread *, int64_t due);
 
 // disk.c
 bool write_to_file(vt_machine *, thread *, const open_file *, size_t count);
@@ -378,6 +386,7 @@ bool wait_for_sync(vt_machine *, thread *, const open_file *, int64_t result);
 // facts.c
 bool handle_resources(vt_machine *, thread *);
 bool handle_status(vt_machine *, thread *);
+bool list_folder(vt_machine *, thread *, const open_file *);
 /// Answers a read of a file in `/proc`, unless the real content is the same everywhere.
 bool read_from_proc(thread *, const open_file *);
 

@@ -146,19 +146,20 @@ bool is_own_device(const vt_machine *machine, dev_t device) {
   return device == machine->disk_device;
 }
 
-bool is_real_pipe(const vt_machine *machine, const open_file *file) {
-  dev_t device = file->status.st_dev;
-  return machine->network && S_ISFIFO(file->status.st_mode) && device != machine->pipe_device && !is_own_device(machine, device);
+bool is_real_pipe(const vt_machine *machine, const struct stat *status) {
+  dev_t device = status->st_dev;
+  return machine->network && S_ISFIFO(status->st_mode) && device != machine->pipe_device && !is_own_device(machine, device);
 }
 
-/// Finds a file as the thread would. Of the links in `/proc` that lead to open files, it follows only one to a folder at the
-/// beginning of the name, with which programs shorten long paths. Returns the `errno`.
-static int find_file(const thread *thread, const char *name, struct stat *status) {
-  char link[48], path[PATH_MAX + 128] = "";
-  int folder, length = 0;
+/// Finds a file as the thread would, from its descriptor `folder` or from AT_FDCWD. Of the links in `/proc` that lead to open
+/// files, it follows only one to a folder at the beginning of the name, with which programs shorten long paths. Returns the
+/// `errno`.
+static int find_file(const thread *thread, int folder, const char *name, struct stat *status) {
+  char link[48], path[2 * PATH_MAX + 2] = "";
+  int length = 0;
   snprintf(link, sizeof link, "/proc/%d/cwd", thread->tid);
   sscanf(name, "/proc/self/fd/%9d/%n", &folder, &length);
-  if (length) snprintf(link, sizeof link, "/proc/%d/fd/%d", thread->tid, folder);
+  if (folder != AT_FDCWD) snprintf(link, sizeof link, "/proc/%d/fd/%d", thread->tid, folder);
   if (length || *name != '/') {
     if (stat(link, status) || readlink(link, path, PATH_MAX) < 0) return errno;
     // The name of a deleted folder may belong to another one now.
@@ -178,6 +179,20 @@ static int find_file(const thread *thread, const char *name, struct stat *status
   return error;
 }
 
+bool handle_open(vt_machine *machine, thread *thread) {
+  const struct user_regs_struct *registers = &thread->registers;
+  bool has_folder = registers->orig_rax == SYS_openat || registers->orig_rax == SYS_openat2;
+  uint64_t address = has_folder ? registers->rsi : registers->rdi;
+  char name[PATH_MAX + 1] = "";
+  // The page behind the name may not exist.
+  size_t first = PATH_MAX - address % PATH_MAX;
+  if (!read_memory(thread, address, name, first)) return answer(thread, -EFAULT);
+  if (strlen(name) == first) read_memory(thread, address + first, name + first, PATH_MAX - first);
+  struct stat status;
+  if (find_file(thread, has_folder ? (int)registers->rdi : AT_FDCWD, name, &status)) return true;
+  return is_real_pipe(machine, &status) ? answer(thread, -EACCES) : true;
+}
+
 static int check_address(const vt_machine *machine, const thread *thread, uint64_t address, socklen_t size) {
   // The path may lack its last zero.
   struct { struct sockaddr_un named; char end; } to = {0};
@@ -189,7 +204,7 @@ static int check_address(const vt_machine *machine, const thread *thread, uint64
   // Other abstract addresses belong to the machine's network namespace.
   if (!to.named.sun_path[0]) return memcmp(&to.named, &listener, sizeof listener) ? 0 : ECONNREFUSED;
   struct stat status;
-  int error = find_file(thread, to.named.sun_path, &status);
+  int error = find_file(thread, AT_FDCWD, to.named.sun_path, &status);
   return error ? error : is_own_device(machine, status.st_dev) ? 0 : EACCES;
 }
 

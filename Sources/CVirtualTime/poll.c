@@ -41,6 +41,22 @@ static void watch_file(thread *thread, int descriptor, short events) {
   watch_files(thread, file, 1);
 }
 
+/// Writes the rest of the timeout into the argument of the thread's call, if the call has such an argument.
+static void write_time_left(const thread *thread, int64_t left) {
+  const struct user_regs_struct *registers = &thread->registers;
+  int64_t parts[2] = {left / SECOND, left % SECOND};
+  if (registers->orig_rax == SYS_select) parts[1] /= 1000;
+  write_memory(thread, registers->orig_rax == SYS_ppoll ? registers->rdx : registers->r8, parts, sizeof parts);
+}
+
+void report_time_left(vt_machine *machine, thread *thread, int64_t due) {
+  uint64_t call = thread->registers.orig_rax;
+  if (due == NEVER || (call != SYS_select && call != SYS_pselect6 && call != SYS_ppoll)) return;
+  // The kernel subtracts the real time that the call took.
+  perform(machine, thread);
+  write_time_left(thread, due > machine->monotonic ? due - machine->monotonic : 0);
+}
+
 static bool wait_for_files(vt_machine *machine, thread *thread, int64_t due) {
   bool is_bad = false;
   for (nfds_t place = 0; place < thread->file_count; place++) {
@@ -49,6 +65,7 @@ static bool wait_for_files(vt_machine *machine, thread *thread, int64_t due) {
   }
   if (is_bad || has_ready_file(thread)) {
     forget_files(thread);
+    report_time_left(machine, thread, due);
     return true;
   }
   if (due <= machine->monotonic) {
@@ -80,6 +97,7 @@ void end_file_wait(vt_machine *machine, thread *thread) {
         thread, registers->rdi + place * sizeof(struct pollfd) + offsetof(struct pollfd, revents), &events,
         sizeof events);
     }
+    if (registers->orig_rax == SYS_ppoll) write_time_left(thread, 0);
     break;
   case SYS_select:
   case SYS_pselect6: {
@@ -89,8 +107,7 @@ void end_file_wait(vt_machine *machine, thread *thread) {
     for (int place = 0; place < 3; place++) {
       if (sets[place]) write_memory(thread, sets[place], empty, size > sizeof empty ? sizeof empty : size);
     }
-    // The time that is left.
-    write_memory(thread, registers->r8, empty, sizeof(struct timespec));
+    write_time_left(thread, 0);
   }
   }
   // Only a read or a write would have been repeated.

@@ -61,6 +61,7 @@ static bool end_due_wait(vt_machine *machine) {
       end_file_wait(machine, first);
       return true;
     }
+    report_time_left(machine, first, first->due);
     break;
   case SOCKET: first->repeats_call = true; break;
   case NAP: first->has_napped = first->repeats_call = true; break;
@@ -78,6 +79,7 @@ static bool wake_for_files(vt_machine *machine) {
     if (has_ready_file(thread)) first = thread;
   }
   if (!first) return false;
+  report_time_left(machine, first, first->due);
   make_ready(machine, first);
   return true;
 }

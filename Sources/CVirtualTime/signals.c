@@ -131,6 +131,7 @@ static void interrupt(vt_machine *machine, thread *thread) {
   } else if (thread->waits == CHILD || thread->waits == FILES || mask_of_call(thread)) {
     // The kernel carries out the call, and ends it at once because of the signal.
     thread->repeats_call = false;
+    report_time_left(machine, thread, thread->due);
   } else {
     write_remaining_time(machine, thread);
     answer(thread, -EINTR);

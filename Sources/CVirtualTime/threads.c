@@ -52,6 +52,12 @@ process *add_process(vt_machine *machine, vt_program *program, pid_t pid, proces
   return new;
 }
 
+static process *find_process(const vt_machine *machine, pid_t pid) {
+  process *found = machine->processes;
+  while (found && found->pid != pid) found = found->next;
+  return found;
+}
+
 static void remove_process(vt_machine *machine, process *old) {
   for (process **link = &machine->processes; *link; link = &(*link)->next) {
     if (*link != old) continue;
@@ -60,7 +66,8 @@ static void remove_process(vt_machine *machine, process *old) {
   }
   for (process *other = machine->processes; other; other = other->next) {
     if (other->parent != old) continue;
-    other->parent = NULL;
+    // The kernel has given the orphan to a subreaper, or to the init process.
+    other->parent = find_process(machine, (pid_t)status_field(other->pid, "PPid:", 10));
     // A child can ask the kernel for a signal at the end of its parent.
     other->has_signals = true;
     if (status_field(other->pid, "ShdPnd:", 16) >> (SIGKILL - 1) & 1) other->is_killed = true;
@@ -248,8 +255,10 @@ void end_process(vt_machine *machine, process *ended, int exit_code, int signal)
     return end_program(machine, ended->program, signal ? VT_KILLED : VT_EXITED, signal ? signal : exit_code);
   }
   reap_threads(machine, ended);
-  if (ended->parent) tell_parent(machine, ended->parent, ended->pid);
+  // Any ancestor may be a subreaper, which now adopts the children that have ended before.
+  for (process *parent = ended->parent; parent; parent = parent->parent) tell_parent(machine, parent, ended->pid);
   remove_process(machine, ended);
+  wake_for_dead_owners(machine);
 }
 
 void end_program(vt_machine *machine, vt_program *program, vt_condition condition, int number) {

@@ -158,7 +158,10 @@ struct IsolationTests {
         os.symlink("/scenario/stream", "link"); connect("/scenario/stream"); connect("link")
         attempt(socket.socket(1, 2).sendto, b"x", "/scenario/datagram")
         attempt(socket.socket(1, 2).sendmsg, [b"x"], [], 0, "../scenario/datagram")
-        pipe = os.open("/scenario/pipe", os.O_RDWR); attempt(os.write, pipe, b"x"); attempt(os.read, pipe, 9)
+        attempt(os.open, "/scenario/pipe", os.O_RDWR)
+        # The check of the path does not follow this link.
+        pipe = os.open("/proc/self/root/scenario/pipe", os.O_RDWR)
+        attempt(os.write, pipe, b"x"); attempt(os.read, pipe, 9)
         connect("/proc/self/fd/%d" % os.open("link", os.O_PATH))
         own = socket.socket(1); own.bind("own"); own.listen(); connect("own")
         connect("/proc/self/fd/%d/own" % os.open(".", os.O_PATH))
@@ -172,7 +175,7 @@ struct IsolationTests {
         print(ctypes.CDLL(None).connect(client.fileno(), address, 110))
         """
       let lines = try Self.lines(of: Self.attempt + node, after: "\(ServerRun.python) real.py RUN", in: folder)
-      #expect(lines == Array(repeating: "EACCES", count: 6) + ["ENOENT", "ok", "ok", "ENOENT", "-1"])
+      #expect(lines == Array(repeating: "EACCES", count: 7) + ["ENOENT", "ok", "ok", "ENOENT", "-1"])
     }
   }
 

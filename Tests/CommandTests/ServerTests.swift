@@ -192,7 +192,19 @@ struct ServerTests {
   // MARK: Processes
 
   @Test("A program sees the same of its processes and threads natively and hosted")
-  func processes() throws { try compare("processes.py", lines: 10) }
+  func processes() throws { try compare("processes.py", lines: 15) }
+
+  @Test("A mounted folder is listed in the order of its names")
+  func listing() throws {
+    let run = try ServerRun("names = os.listdir('/usr/bin'); print(len(names) > 100, names == sorted(names))")
+    #expect(run.lines == ["True True"])
+  }
+
+  @Test("A process cannot start a child that is not traced")
+  func untracedChild() throws {
+    let run = try ServerRun("import ctypes; print(ctypes.CDLL(None).syscall(56, 0x800000 | 17, 0, 0, 0, 0))")
+    #expect(run.lines == ["-1"])
+  }
 
   // MARK: What goes wrong
 

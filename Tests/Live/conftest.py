@@ -62,7 +62,11 @@ def eventually(look, within=60):
         time.sleep(0.05)
 
 
-def free_port(ports=itertools.count(random.randrange(10_000, 20_000), 7)):
+# Each process of pytest-xdist has a range of its own.
+FIRST_PORT = 10_000 + 4000 * (int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % 5) + random.randrange(1000)
+
+
+def free_port(ports=itertools.count(FIRST_PORT, 7)):
     """The first of some free ports, below those of outgoing connections."""
     def is_free(port):
         with socket.socket() as probe:

@@ -57,6 +57,39 @@ print("long read from a Unix socket", len(b.recv(1_000_000, socket.MSG_WAITALL))
 b.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, 100_000))
 print("timeout of a Unix socket", libc.read(b.fileno(), ctypes.create_string_buffer(1), 1))
 
+shared = mmap.mmap(-1, 4096)
+for offset, start in (0, child), (64, lambda body: threading.Thread(target=body).start()):
+    mutex, kind = ctypes.byref(ctypes.c_char.from_buffer(shared, offset)), ctypes.create_string_buffer(16)
+    libc.pthread_mutexattr_setrobust(kind, 1)
+    libc.pthread_mutexattr_setpshared(kind, 1)
+    libc.pthread_mutex_init(mutex, kind)
+    ready, tell = os.pipe()
+    start(lambda: (libc.pthread_mutex_lock(mutex), os.write(tell, b"x"), time.sleep(0.1)))
+    os.read(ready, 1)
+    print("robust mutex whose owner ends", libc.pthread_mutex_lock(mutex))
+
+
+def adopt():
+    libc.prctl(36, 1, 0, 0, 0)
+    child(lambda: child(lambda: (time.sleep(0.1), os._exit(4))))
+    print("a subreaper sees", sorted(os.wait()[1] >> 8 for _ in range(2)))
+
+
+os.waitpid(child(adopt), 0)
+
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.setitimer(signal.ITIMER_REAL, 0.3)
+left = (ctypes.c_long * 2)(100, 0)
+print("interrupted select", libc.select(0, None, None, None, left), 0 < left[0] * 10**6 + left[1] < 99_900_000)
+
+with tempfile.TemporaryDirectory() as folder:
+    receiver, sender = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    receiver.bind(f"{folder}/log")
+    reader = child(lambda: (time.sleep(0.1), [receiver.recv(9) for _ in range(1200)]))
+    sent = sum(sender.sendto(b"x", f"{folder}/log") for _ in range(600))
+    sender.connect(f"{folder}/log")
+    print("datagrams to a full socket", sent + sum(sender.send(b"x") for _ in range(600)), os.waitpid(reader, 0)[1])
+
 timer, poll = libc.timerfd_create(1, 0), select.epoll()
 poll.register(timer)
 libc.timerfd_settime(timer, 0, struct.pack("4l", 0, 0, 0, 10**8), None)
