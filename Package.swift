@@ -1,10 +1,10 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Warnings stop a CI build and nothing else: a newer compiler's new warning must not lock a user out.
+// Warnings stop Faultline's own CI and nothing else: a newer compiler's new warning must not lock a user out.
 let settings: [SwiftSetting] =
   [.enableUpcomingFeature("ExistentialAny")]
-  + (Context.environment["CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
+  + (Context.environment["FAULTLINE_CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
 
 // The launcher names the commit that it builds. Other builds do not know it, and `--version` says so.
 let commit = Context.environment["FAULTLINE_COMMIT"].flatMap { $0.isEmpty ? nil : $0 }
@@ -23,53 +23,210 @@ func cryptography(_ product: String, _ package: String) -> Target.Dependency {
   .product(name: product, package: package, condition: .when(traits: ["Certificates"]))
 }
 
-/// The programs that can run on the nodes of a cluster, each in a folder of its own.
-let programs = [
-  program("RaftKV", ["RPC", "Raft", "Compression", "KeyValue", "RaftHosting"]),
-  program("Gossip", []),
-  program("Replica", ["CRDT", "Replication"]),
-  program("Mesh", ["Raft", "CRDT", "Membership", "Routing", "ControlLoop", "KeyValue", "RaftHosting"]),
-  program("Identity", ["RPC", "Raft", "RaftHosting", "ControlLoop", "Identity", "Certificates"]),
-  program("External", ["KeyValue", "Processes"]),
-  program("Server", ["KeyValue", "Sockets", "Processes"]),
-]
-
-/// Hosts the nodes of other packages. Scenarios do not name it, so it is in no list.
-let hosted = program("Hosted", [])
-
-func floor(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-  .target(name: name, dependencies: dependencies, swiftSettings: settings)
+/// The module of a folder. The prefix lets other packages have targets such as `Raft` or `Telemetry` of their own.
+func module(_ folder: String) -> String {
+  let isC = folder.hasPrefix("C") && folder.dropFirst().first?.isUppercase == true && folder != "CRDT"
+  return isC ? "CFaultline\(folder.dropFirst())" : folder == "Faultline" ? folder : "Faultline\(folder)"
 }
 
-func program(_ folder: String, _ protocols: [Target.Dependency]) -> Target {
+/// - Parameter folders: the names of this package's targets without the prefix, separated by spaces.
+func own(_ folders: String) -> [Target.Dependency] {
+  folders.split(whereSeparator: \.isWhitespace).map { .target(name: module(String($0))) }
+}
+
+/// - Parameter path: the floor and the folder, such as `Protocols/Raft`.
+func name(of path: String) -> String {
+  let folder = String(path.drop { $0 != "/" }.dropFirst())
+  return module(path.hasPrefix("Programs/") ? folder + "Program" : folder)
+}
+
+func target(_ path: String, _ folders: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [])
+  -> Target
+{
   .target(
-    name: "\(folder)Program",
-    dependencies: ["Primitives", "Telemetry", "Node", "Language", "World", "Outcomes", "Scenarios"] + protocols,
-    path: "Sources/Programs/\(folder)", swiftSettings: settings)
+    name: name(of: path), dependencies: own(folders) + products, path: "Sources/\(path)",
+    resources: embeds.map { .embedInCode($0) }, swiftSettings: settings)
+}
+
+func program(_ folder: String, _ folders: String) -> Target {
+  target("Programs/\(folder)", "Primitives Telemetry Node Language World Outcomes Scenarios \(folders)")
+}
+
+func executable(_ folder: String, _ folders: String, exclude: [String] = []) -> Target {
+  .executableTarget(
+    name: module(folder), dependencies: own("Command IncludedPrograms \(folders)") + [arguments],
+    path: "Sources/Tools/\(folder)", exclude: exclude, swiftSettings: settings)
 }
 
 /// - Parameter simulates: whether the tests themselves do work that must be fast. Optimising the others takes longer than it
 ///   saves: they call modules that are optimised.
 func tests(
-  _ name: String, _ dependencies: [Target.Dependency], exclude: [String] = [], simulates: Bool = false
+  _ path: String, _ folders: String, _ products: [Target.Dependency] = [], exclude: [String] = [],
+  simulates: Bool = false
 ) -> Target {
   .testTarget(
-    name: name, dependencies: dependencies, exclude: exclude,
+    name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own(folders) + products,
+    path: "Tests/\(path)Tests", exclude: exclude,
     swiftSettings: settings + (simulates ? [] : [.unsafeFlags(["-Onone"])]))
 }
+
+// The floors, from the lowest one on. docs/architecture.md explains them.
+
+let base: [Target] = [
+  .systemLibrary(name: module("CPrefetch"), path: "Sources/Base/CPrefetch"),
+  .systemLibrary(name: module("CZlib"), path: "Sources/Base/CZlib", providers: [.apt(["zlib1g-dev"])]),
+  target("Base/Primitives", "CPrefetch"),
+  target("Base/Compression", "CZlib"),
+  target("Base/Telemetry", "Primitives"),
+  target("Base/Language", "Primitives"),
+  target("Base/Node", "Primitives Telemetry"),
+]
+
+let protocols: [Target] = [
+  target("Protocols/RPC", "Primitives"),
+  target("Protocols/Raft", "Primitives"),
+  target("Protocols/RaftHosting", "Primitives Language Node Raft"),
+  target("Protocols/CRDT", "Primitives"),
+  target("Protocols/Replication", "CRDT Compression"),
+  target("Protocols/Membership", "Primitives"),
+  target("Protocols/Routing", "Primitives"),
+  target("Protocols/ControlLoop", "Primitives"),
+  target("Protocols/Sockets", "Primitives"),
+  target("Protocols/Storage", "Primitives"),
+  target("Protocols/Identity", "Primitives"),
+  target(
+    "Protocols/Certificates", "Primitives Identity",
+    [cryptography("X509", "swift-certificates"), cryptography("JWTKit", "jwt-kit")]),
+]
+
+let workloads: [Target] = [
+  target("Workloads/Histories", "Primitives Telemetry Node"),
+  target("Workloads/Workloads", "Language Histories"),
+]
+
+let world: [Target] = [
+  target("World/Kernel", "Primitives"),
+  target("World/World", "Primitives Telemetry Language Node RPC Storage Kernel"),
+  target("World/Outcomes", "Primitives World"),
+  target("World/Scenarios", "Primitives Telemetry Language Node RPC World Outcomes Workloads"),
+  .target(name: module("CVirtualTime"), path: "Sources/World/CVirtualTime"),
+  target("World/Processes", "Primitives Language Node Sockets CVirtualTime"),
+]
+
+let programs: [Target] = [
+  program("RaftKV", "RPC Raft Compression RaftHosting"),
+  program("Gossip", ""),
+  program("Replica", "CRDT Replication"),
+  program("Mesh", "Raft CRDT Membership Routing ControlLoop RaftHosting"),
+  program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
+  program("Machine", "Sockets Processes"),
+]
+
+let experiments: [Target] = [
+  .systemLibrary(name: module("CMalloc"), path: "Sources/Experiments/CMalloc"),
+  target("Experiments/ScenarioLanguage", "Scenarios", [yams]),
+  target("Experiments/Experiments", "Kernel Histories ScenarioLanguage Compression"),
+  target("Experiments/Search", "Experiments CMalloc"),
+  target("Experiments/Reports", "Primitives Telemetry Node World Histories Outcomes"),
+  // What runs in a page travels inside the program.
+  target(
+    "Experiments/Pages", "Reports",
+    embeds: ["run", "axis", "timeline", "spacetime", "look", "order", "page"].map { "Page/\($0).js" }
+      + ["Page/page.css"]),
+  target("Experiments/Results", "Reports Pages", [grdb]),
+  target("Experiments/Observability", "Experiments Reports Results"),
+]
+
+let liveClusters: [Target] = [
+  target("Live/Recordings", "RaftKVProgram Experiments"),
+  target("Live/LiveHost", "Reports Recordings"),
+  // Generated by api/generate.
+  .target(
+    name: module("LiveProtocol"), dependencies: [live("SwiftProtobuf", "swift-protobuf")],
+    path: "Sources/Live/LiveProtocol"),
+  target(
+    "Live/Live", "Observability LiveHost LiveProtocol Identity Certificates",
+    [
+      grdb, live("X509", "swift-certificates"), live("NIOPosix", "swift-nio"), live("NIOSSL", "swift-nio-ssl"),
+      live("GRPCCore", "grpc-swift-2"), live("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport"),
+      live("Hummingbird", "hummingbird"), live("HummingbirdHTTP2", "hummingbird"),
+      live("AsyncHTTPClient", "async-http-client"),
+    ], embeds: ["Node/openapi.yaml", "Service/service.html"]),
+]
+
+let library: [Target] = [
+  .target(
+    name: module("CCommit"), path: "Sources/Library/CCommit",
+    cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
+  target("Library/Hosted", "Scenarios"),
+  target("Library/Faultline", "CCommit Hosted Experiments Reports Pages"),
+  target("Library/Testing", "Faultline"),
+  target("Library/Command", "Faultline Search Processes Observability Recordings Results", [arguments]),
+]
+
+let tools: [Target] = [
+  target(
+    "Tools/IncludedPrograms",
+    "ScenarioLanguage RaftKVProgram GossipProgram ReplicaProgram MeshProgram IdentityProgram MachineProgram"
+  ),
+  executable("Main", ""),
+  executable("LiveCommand", "Live"),
+  target("Tools/Transcripts", "Primitives Raft"),
+  target("Tools/Yardsticks", "RaftKVProgram Search Results"),
+  target("Tools/Mutants", "Experiments Results"),
+  // The benchmarks compile their references when they run.
+  executable("Lab", "Transcripts Yardsticks Mutants", exclude: ["Benchmarks/Reference"]),
+]
+
+let allTests: [Target] = [
+  // Adds the included programs when the tests are loaded, as an executable does when it starts.
+  .target(name: module("CTestStart"), path: "Tests/Support/CTestStart"),
+  .target(
+    name: module("TestSupport"), dependencies: own("CTestStart IncludedPrograms"), path: "Tests/Support/TestSupport"
+  ),
+  tests("Base/Primitives", "Primitives"),
+  tests("Base/Compression", "Compression"),
+  tests("Protocols/Sockets", "Sockets"),
+  tests("Protocols/Identity", "Identity IdentityProgram"),
+  tests("Protocols/RPC", "RPC"),
+  tests("Protocols/Raft", "Raft Transcripts", exclude: ["Transcripts"], simulates: true),
+  tests("Protocols/CRDT", "CRDT Replication", simulates: true),
+  tests("Protocols/Membership", "Membership", simulates: true),
+  tests("Protocols/ControlLoop", "ControlLoop"),
+  tests("Protocols/Routing", "Routing", simulates: true),
+  tests("Protocols/Storage", "Storage"),
+  tests("Workloads/Workloads", "Workloads", simulates: true),
+  tests("World/Kernel", "Kernel", simulates: true),
+  tests("World/World", "World", simulates: true),
+  tests("World/Processes", "Processes", exclude: ["Programs"]),
+  tests("Programs/Programs", "TestSupport"),
+  tests("Programs/Checkers", "TestSupport", simulates: true),
+  tests("Experiments/Scenarios", "TestSupport"),
+  tests("Experiments/Experiments", "TestSupport Search Reports"),
+  tests("Experiments/Telemetry", "TestSupport Observability"),
+  tests("Experiments/Reports", "Reports"),
+  tests("Experiments/Pages", "Pages Mutants"),
+  tests("Experiments/Results", "Results", [grdb]),
+  tests("Live/LiveHost", "TestSupport LiveHost", exclude: ["Corpus"]),
+  tests("Library/Faultline", "Faultline Testing", simulates: true),
+  // Runs the built programs.
+  tests("Tools/Command", "Primitives", exclude: ["Programs"]),
+  tests("Tools/Mutants", "Mutants"),
+  tests("Tools/Yardsticks", "TestSupport Yardsticks"),
+  // Reads the sources.
+  tests("Tools/House", ""),
+]
 
 let package = Package(
   name: "faultline",
   products: [
-    .executable(name: "faultline", targets: ["Command"]),
-    .executable(name: "faultline-live", targets: ["LiveCommand"]),
-    .library(name: "Faultline", targets: ["Faultline"]),
-    .library(name: "Replication", targets: ["Replication"]),
-    .library(name: "Certificates", targets: ["Certificates", "Identity"]),
-    .library(name: "Live", targets: ["Live"]),
-    .library(name: "FaultlineTesting", targets: ["FaultlineTesting"]),
-    .library(name: "FaultlineCommand", targets: ["FaultlineCommand"]),
-  ],
+    .executable(name: "faultline", targets: ["FaultlineMain"]),
+    .executable(name: "faultline-live", targets: ["FaultlineLiveCommand"]),
+    .executable(name: "faultline-lab", targets: ["FaultlineLab"]),
+  ]
+    + ["Faultline", "Testing", "Command", "IncludedPrograms", "Replication", "Certificates", "Live"].map {
+      .library(name: module($0), targets: [module($0)])
+    },
   traits: [
     .trait(name: "Certificates", description: "A certificate authority and a validator with OCSP and CRLs."),
     .trait(
@@ -92,202 +249,7 @@ let package = Package(
     .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
   ],
-  targets: [
-    // Floor 0
-    .systemLibrary(name: "CPrefetch"),
-    floor("Primitives", ["CPrefetch"]),
-    // Floor 1: protocols, each alone, and the contract that programs keep
-    floor("Telemetry", ["Primitives"]),
-    floor("RPC", ["Primitives"]),
-    floor("Raft", ["Primitives"]),
-    floor("CRDT", ["Primitives"]),
-    floor("Membership", ["Primitives"]),
-    floor("Routing", ["Primitives"]),
-    floor("ControlLoop", ["Primitives"]),
-    floor("Sockets", ["Primitives"]),
-    floor("Identity", ["Primitives"]),
-    floor(
-      "Certificates",
-      ["Primitives", "Identity", cryptography("X509", "swift-certificates"), cryptography("JWTKit", "jwt-kit")]),
-    floor("Node", ["Primitives", "Telemetry"]),
-    .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
-    floor("Compression", ["CZlib"]),
-    // Floor 2: the world, and the scenarios that describe it
-    floor("Kernel", ["Primitives"]),
-    floor("Language", ["Primitives"]),
-    floor("World", ["Primitives", "Telemetry", "Language", "Node", "RPC", "Kernel"]),
-    floor("Outcomes", ["Primitives", "World"]),
-    floor("KeyValue", ["Primitives", "Telemetry", "Node"]),
-    floor("Histories", ["Primitives"]),
-    floor("RaftHosting", ["Primitives", "Language", "Node", "Raft"]),
-    floor("Replication", ["CRDT", "Compression"]),
-    floor("Transcripts", ["Primitives", "Raft"]),
-    floor("Scenarios", ["Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue"]),
-    // Real processes on virtual time
-    .target(name: "CVirtualTime"),
-    floor("Processes", ["Primitives", "Language", "Node", "Sockets", "CVirtualTime"]),
-    // Floor 4: experiments
-    .systemLibrary(name: "CMalloc"),
-    floor(
-      "ScenarioLanguage",
-      [
-        "Primitives", "Telemetry", "Language", "Node", "RPC", "World", "Outcomes", "KeyValue", "Scenarios", yams,
-      ] + programs.map { .target(name: $0.name) }),
-    floor(
-      "Experiments",
-      [
-        "Primitives", "Language", "Telemetry", "Node", "RPC", "Kernel", "World", "Histories", "Outcomes",
-        "KeyValue",
-        "Scenarios", "ScenarioLanguage", "Compression", "CMalloc",
-      ]),
-    floor("Reports", ["Primitives", "Telemetry", "Node", "World", "Histories", "Outcomes"]),
-    // What runs in a page travels inside the program.
-    .target(
-      name: "Pages", dependencies: ["Primitives", "World", "Outcomes", "Reports"],
-      resources: ["run", "axis", "timeline", "spacetime", "look", "order", "page"].map {
-        .embedInCode("Page/\($0).js")
-      }
-        + [.embedInCode("Page/page.css")],
-      swiftSettings: settings),
-    floor("Results", ["Primitives", "World", "Outcomes", "Reports", "Pages", grdb]),
-    // Export, dashboards and alerts.
-    floor(
-      "Observability",
-      [
-        "Primitives", "Telemetry", "Compression", "Language", "Node", "World", "Outcomes", "ScenarioLanguage",
-        "Experiments", "Reports", "Results",
-      ]),
-    // What others have published, and whether it comes out here.
-    floor(
-      "Yardsticks",
-      [
-        "Primitives", "Language", "World", "Outcomes", "Scenarios", "RaftKVProgram", "ScenarioLanguage",
-        "Experiments",
-        "Results",
-      ]),
-    // Known defects, planted in copies of the sources.
-    floor("Mutants", ["Primitives", "Experiments"]),
-    // The inputs of real processes, and their replay.
-    floor(
-      "Recordings",
-      [
-        "Primitives", "Compression", "Language", "Node", "World", "Outcomes", "KeyValue", "RaftHosting",
-        "Scenarios", "RaftKVProgram", "ScenarioLanguage", "Experiments",
-      ]),
-    // A program on real time and a real disk.
-    floor(
-      "LiveHost",
-      ["Primitives", "Telemetry", "Compression", "Node", "World", "RaftKVProgram", "Reports", "Recordings"]),
-    // Floor 5: what other packages import
-    .target(name: "CCommit", cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
-    floor(
-      "Faultline",
-      [
-        "CCommit", "Primitives", "Telemetry", "Language", "Node", "Compression", "World", "Outcomes", "Scenarios",
-        "HostedProgram", "ScenarioLanguage", "Experiments", "Reports", "Pages",
-      ]),
-    floor("FaultlineTesting", ["Faultline"]),
-    .target(
-      name: "FaultlineCommand",
-      dependencies: [
-        "Faultline", "Primitives", "Language", "Compression", "World", "Histories", "Transcripts", "Outcomes",
-        "Processes", "Telemetry", "Observability", "Recordings",
-        "Scenarios", "ScenarioLanguage", "Experiments", "Reports", "Pages", "Results", "Yardsticks", "Mutants",
-        arguments,
-      ],
-      swiftSettings: settings),
-    // Generated by api/generate.
-    .target(name: "LiveProtocol", dependencies: [live("SwiftProtobuf", "swift-protobuf")]),
-    .target(
-      name: "Live",
-      dependencies: [
-        "Primitives", "Telemetry", "Compression", "RPC", "Raft", "Node", "Language", "World", "Outcomes",
-        "KeyValue", "RaftHosting", "Scenarios", "RaftKVProgram", "ScenarioLanguage", "Experiments", "Reports",
-        "Observability", "Recordings", "LiveHost", "LiveProtocol", "Identity", "Certificates", grdb,
-        live("X509", "swift-certificates"), live("NIOPosix", "swift-nio"), live("NIOSSL", "swift-nio-ssl"),
-        live("GRPCCore", "grpc-swift-2"),
-        live("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport"), live("Hummingbird", "hummingbird"),
-        live("HummingbirdHTTP2", "hummingbird"), live("AsyncHTTPClient", "async-http-client"),
-      ],
-      resources: [.embedInCode("Node/openapi.yaml"), .embedInCode("Service/service.html")], swiftSettings: settings),
-    // Floor 6: tools
-    .executableTarget(name: "LiveCommand", dependencies: ["Live", "FaultlineCommand"], swiftSettings: settings),
-    .executableTarget(name: "Command", dependencies: ["FaultlineCommand"], swiftSettings: settings),
-    .executableTarget(
-      name: "faultline-bench",
-      dependencies: [
-        "Faultline", "Primitives", "Node", "Raft", "Kernel", "World", "KeyValue", "Scenarios", "RaftKVProgram",
-        "MeshProgram", "Reports", "Replication", "Compression",
-        "ScenarioLanguage", "Experiments", arguments,
-      ],
-      // Compiled by the benchmark itself, when it runs.
-      exclude: ["Reference"],
-      swiftSettings: settings),
-    // Tests
-    tests("PrimitivesTests", ["Primitives"]),
-    tests("CompressionTests", ["Compression"]),
-    tests("KernelTests", ["Primitives", "Kernel"], simulates: true),
-    tests("SocketsTests", ["Primitives", "Sockets"]),
-    tests("IdentityTests", ["Primitives", "Identity", "IdentityProgram"]),
-    tests("RPCTests", ["Primitives", "RPC"]),
-    tests("RaftTests", ["Primitives", "Raft", "Transcripts"], exclude: ["Transcripts"], simulates: true),
-    tests("CRDTTests", ["Primitives", "CRDT", "Replication"], simulates: true),
-    tests("MembershipTests", ["Primitives", "Membership"], simulates: true),
-    tests("ControlLoopTests", ["Primitives", "ControlLoop"]),
-    tests("RoutingTests", ["Primitives", "Routing"], simulates: true),
-    tests(
-      "ProgramsTests",
-      [
-        "Primitives", "Telemetry", "Node", "RPC", "Raft", "CRDT", "Membership", "Routing", "ControlLoop",
-        "KeyValue",
-        "RaftHosting", "RaftKVProgram", "GossipProgram", "ReplicaProgram", "MeshProgram", "Replication",
-      ]),
-    tests(
-      "CheckersTests",
-      [
-        "Primitives", "Telemetry", "Node", "Raft", "CRDT", "Membership", "Routing", "ControlLoop", "KeyValue",
-        "RaftHosting", "Histories", "Scenarios", "RaftKVProgram", "GossipProgram", "ReplicaProgram", "MeshProgram",
-        "Replication",
-      ], simulates: true),
-    tests("WorldTests", ["Primitives", "Telemetry", "Node", "RPC", "Kernel", "World"], simulates: true),
-    tests(
-      "ScenariosTests",
-      [
-        "Primitives", "Language", "Node", "Raft", "ControlLoop", "World", "KeyValue", "Scenarios", "RaftKVProgram",
-        "MeshProgram", "ScenarioLanguage",
-      ]),
-    tests(
-      "ExperimentsTests",
-      [
-        "Primitives", "Language", "Telemetry", "Node", "Raft", "ControlLoop", "World", "Histories", "Outcomes",
-        "Scenarios", "RaftKVProgram", "MeshProgram", "ScenarioLanguage", "Experiments", "Reports", "Identity",
-        "IdentityProgram",
-      ]),
-    tests("ProcessesTests", ["Processes"], exclude: ["Programs"]),
-    tests(
-      "TelemetryTests",
-      [
-        "Primitives", "Telemetry", "Language", "World", "Scenarios", "ScenarioLanguage", "Experiments", "Reports",
-        "Observability",
-      ]),
-    tests(
-      "LiveHostTests",
-      [
-        "Primitives", "Compression", "Raft", "Node", "World", "KeyValue", "RaftHosting", "RaftKVProgram",
-        "Recordings", "LiveHost",
-      ], exclude: ["Corpus"]),
-    tests("MutantsTests", ["Primitives", "Mutants"]),
-    // Reads the sources.
-    tests("HouseTests", []),
-    // Runs the built program.
-    tests("CommandTests", ["Primitives"], exclude: ["Programs"]),
-    tests("ReportsTests", ["Primitives", "Telemetry", "Node", "World", "Outcomes", "Reports"]),
-    tests("FaultlineTests", ["Compression", "Faultline", "FaultlineTesting"], simulates: true),
-    tests("PagesTests", ["Primitives", "Outcomes", "Reports", "Pages"]),
-    tests(
-      "YardsticksTests",
-      ["Primitives", "Language", "Scenarios", "RaftKVProgram", "ScenarioLanguage", "Experiments", "Yardsticks"]),
-    tests("ResultsTests", ["Primitives", "World", "Outcomes", "Reports", "Pages", "Results", grdb]),
-  ] + programs + [hosted],
+  targets: [base, protocols, workloads, world, programs, experiments, liveClusters, library, tools, allTests]
+    .flatMap { $0 },
   swiftLanguageModes: [.v6]
 )

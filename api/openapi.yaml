@@ -1,1 +1,1 @@
-../Sources/Live/Node/openapi.yaml
+../Sources/Live/Live/Node/openapi.yaml

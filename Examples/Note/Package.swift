@@ -5,6 +5,7 @@ let package = Package(
   name: "Note",
   dependencies: [.package(name: "faultline", path: "../..")],
   targets: [
-    .target(name: "Note", dependencies: [.product(name: "Replication", package: "faultline")], path: "Sources"),
+    .target(
+      name: "Note", dependencies: [.product(name: "FaultlineReplication", package: "faultline")], path: "Sources"),
     .testTarget(name: "NoteTests", dependencies: ["Note"], path: "Tests"),
   ])

@@ -5,7 +5,7 @@
                             (the core) passes, and writes scenarios/regressions/ID-CHECKER-NUMBER.yaml
     measure                 shrinks the original failure of every regression again, and prints results/shrink.md
 
-Both use the programs in .build/mutants/bin, where `./faultline mutants --build` leaves them; the core is the one in .build/release.
+Both use the programs in .build/mutants/bin, where `./faultline-lab mutants --build` leaves them; the core is the one in .build/release.
 """
 import glob, json, os, re, statistics, subprocess, sys, tempfile, time
 
@@ -21,7 +21,7 @@ SIZE = re.compile(r"([\d,]+) faults?, ([\d,]+) operations?, ([\d,]+) nodes? and 
 def program(name):
     found = glob.glob(f"{PROGRAMS}/{name}-*[0-9a-f]") if name != "core" else [f"{HOME}/.build/release/faultline"]
     if len(found) != 1:
-        sys.exit(f"{PROGRAMS}: found {len(found)} programs of {name}; expected one, from ./faultline mutants --only {name} --build")
+        sys.exit(f"{PROGRAMS}: found {len(found)} programs of {name}; expected one, from ./faultline-lab mutants --only {name} --build")
     return found[0]
 
 
@@ -135,14 +135,15 @@ def measure():
     soon = sum(size[2] <= BUDGET and size[3] for size in sizes)
     print(f"""# Shrinking
 
-    ./faultline mutants --regressions
+**Of {len(sizes)}: median {statistics.median(faults):g} faults and {statistics.median(operations):g} operations, at most {max(faults)} and {max(operations)}; {soon} 1-minimal within {BUDGET} s; median {statistics.median(times):.1f} s.**
+
+    ./faultline-lab mutants --regressions
     python3 Tests/Mutants/regressions.py measure > results/shrink.md
 
 The regressions in `scenarios/regressions` come from failures that the hunts found. This table shows them shrunk again on their mutants with
 `faultline shrink --pin --budget {BUDGET}s`, with {os.cpu_count()} parallel runs on {os.cpu_count()} cores. “1-minimal” means that the search finished within its budget: no
 single fault, operation, node or fixed choice can be left out. “Pinned” means that the random choices are fixed, so that every seed fails.
 
-**Of {len(sizes)}: median {statistics.median(faults):g} faults and {statistics.median(operations):g} operations, at most {max(faults)} and {max(operations)}; {soon} 1-minimal within {BUDGET} s; median {statistics.median(times):.1f} s.**
 Many defects show before the first fault. Of the {len(hard)} that began with five faults or more: median {statistics.median(size[0] for size in hard):g} faults and {statistics.median(size[1] for size in hard):g} operations, {max(size[2] for size in hard):.1f} s at most.
 
 Some failures could not be kept as regressions: [which ones, and why](../docs/mutants.md#what-could-not-be-kept).

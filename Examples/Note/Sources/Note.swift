@@ -1,4 +1,4 @@
-import Replication
+import FaultlineReplication
 
 public struct Note: Document {
   public var title = LWWRegister<String>()

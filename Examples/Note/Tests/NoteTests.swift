@@ -1,6 +1,6 @@
+import FaultlineReplication
 import Foundation
 import Note
-import Replication
 import Testing
 
 let members = [NodeID(0), NodeID(1)]

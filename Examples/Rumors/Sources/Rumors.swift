@@ -1,7 +1,7 @@
 import Faultline
-import Node
-import Primitives
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// Each node sends all rumors that it knows to a few random peers, ten times a second.
 public struct Rumors: FastProgram {
@@ -88,13 +88,13 @@ public struct NewRumors: RequestSource {
   public struct Rumor: RecordedOperation {
     let number: UInt64
     public var name: StaticText { "start" }
-    public var arguments: [(name: StaticText, value: HistoryValue)] { [("rumor", .integer(Int64(number)))] }
+    public var arguments: [(name: StaticText, value: Value)] { [("rumor", .integer(Int64(number)))] }
     public func fold(into digest: inout Digest) { digest.fold(number) }
   }
 
   public struct Taken: RecordedOutcome {
     public var kind: OutcomeKind { .ok }
-    public var results: [(name: StaticText, value: HistoryValue)] { [] }
+    public var results: [(name: StaticText, value: Value)] { [] }
     public func fold(into digest: inout Digest) {}
   }
 

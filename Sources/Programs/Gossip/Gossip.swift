@@ -1,5 +1,5 @@
-import Node
-import Primitives
+import FaultlineNode
+import FaultlinePrimitives
 
 /// The program `gossip`: each node periodically sends all rumors that it knows to a few random peers, until all nodes
 /// know them (rumor mongering after Demers et al., "Epidemic algorithms for replicated database maintenance", 1987,

@@ -1,5 +1,5 @@
-import Node
-import Primitives
+import FaultlineNode
+import FaultlinePrimitives
 
 extension GossipChecker {
   // MARK: What a node knows

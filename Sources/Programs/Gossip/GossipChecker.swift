@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Scenarios
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
 
 /// The invariants that `GossipChecker` checks.
 package enum GossipInvariant {

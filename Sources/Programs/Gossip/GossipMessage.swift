@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// All rumors that a node knows: their numbers, ascending.
 public struct GossipMessage: WireMessage, Hashable {
@@ -50,7 +50,7 @@ public struct RumourSource: RequestSource {
     public let number: UInt64
 
     public var name: StaticText { "begin" }
-    public var arguments: [(name: StaticText, value: HistoryValue)] {
+    public var arguments: [(name: StaticText, value: Value)] {
       [("rumour", .integer(Int64(clamping: number)))]
     }
     public func fold(into digest: inout Digest) { digest.fold(number) }
@@ -61,7 +61,7 @@ public struct RumourSource: RequestSource {
     case begun
 
     public var kind: OutcomeKind { .ok }
-    public var results: [(name: StaticText, value: HistoryValue)] { [] }
+    public var results: [(name: StaticText, value: Value)] { [] }
     public func fold(into digest: inout Digest) { digest.fold(1) }
   }
 

@@ -1,8 +1,8 @@
-import Language
-import Node
-import Primitives
-import Scenarios
-import World
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
 
 /// The settings of the program `gossip`.
 public struct GossipSettings: Hashable, Sendable {
@@ -26,9 +26,7 @@ public struct GossipSettings: Hashable, Sendable {
 }
 
 extension GossipSettings: ProgramSettings {
-  package static let name = "gossip"
-  package static let section = "gossip"
-  package static let measures: [Scenario.Measure] = [.spreadTime, .lostChanges]
+  package static let about = ProgramDescription("gossip", measures: [.spreadTime, .lostChanges])
 
   package static func keys(_ nodes: [String]) -> Section<GossipSettings> {
     Section(

@@ -1,8 +1,8 @@
-import ControlLoop
-import Identity
-import Node
-import Primitives
-import Telemetry
+import FaultlineControlLoop
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 extension Agent {
   /// The agent's MAPE-K loop, and the remedies that it has ordered.

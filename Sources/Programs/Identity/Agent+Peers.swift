@@ -1,7 +1,7 @@
-import Identity
-import Node
-import Primitives
-import Telemetry
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// What a sender shows to a receiver.
 struct Presentation: Hashable {

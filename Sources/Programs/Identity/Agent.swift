@@ -1,9 +1,9 @@
-import ControlLoop
-import Identity
-import Node
-import Primitives
-import RPC
-import Telemetry
+import FaultlineControlLoop
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineTelemetry
 
 /// The agent of one host. It attests, keeps its entry and the bundle in sync, and renews its own SVID and that of its workload.
 /// It makes one call at a time.

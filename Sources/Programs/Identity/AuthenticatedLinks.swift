@@ -1,8 +1,8 @@
-import Identity
-import Node
-import Primitives
-import Scenarios
-import World
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
 
 /// Lets a message of the scenario's program pass if the receiver accepts the SVID that the sender has when it arrives.
 struct AuthenticatedLinks: MeasuredCompanion {

@@ -1,5 +1,5 @@
-import Identity
-import Primitives
+import FaultlineIdentity
+import FaultlinePrimitives
 
 /// The state that the servers replicate.
 struct Authority {

@@ -1,5 +1,5 @@
-import Identity
-import Primitives
+import FaultlineIdentity
+import FaultlinePrimitives
 
 /// A value whose one list of fields serves to write it, to read it and to fold it into a digest. Each field is a 64-bit word.
 protocol Coded {

@@ -1,7 +1,7 @@
-import Language
-import Node
-import Primitives
-import World
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorld
 
 /// A fault that acts on the simulated SPIRE alone.
 protocol IdentityFault: Fault {}

@@ -1,4 +1,4 @@
-import Scenarios
+import FaultlineScenarios
 
 extension IdentitySettings {
   package static let measures: [Scenario.Measure] = [

@@ -1,10 +1,10 @@
-import Certificates
-import Identity
-import Language
-import Primitives
-import RPC
-import Scenarios
-import World
+import FaultlineCertificates
+import FaultlineIdentity
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineScenarios
+import FaultlineWorld
 
 /// The section `identity` of a scenario.
 package struct IdentitySettings: CompanionSettings {

@@ -1,9 +1,9 @@
-import ControlLoop
-import Identity
-import Node
-import Primitives
-import Scenarios
-import Telemetry
+import FaultlineControlLoop
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
 
 /// The SVIDs that the servers have sent, and the invariants about them.
 package struct IssuanceRecord: Sendable {

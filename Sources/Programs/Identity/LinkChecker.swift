@@ -1,8 +1,8 @@
-import Identity
-import Node
-import Primitives
-import Scenarios
-import Telemetry
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
 
 /// Compares the decisions of receivers with the truth, which they do not know.
 struct LinkChecker {

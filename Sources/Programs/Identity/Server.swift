@@ -1,9 +1,9 @@
-import Identity
-import Node
-import Primitives
-import Raft
-import RaftHosting
-import Telemetry
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
+import FaultlineTelemetry
 
 /// A server of the simulated SPIRE. Only the leader serves agents. It takes no snapshots.
 struct Server {

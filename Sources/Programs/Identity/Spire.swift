@@ -1,8 +1,8 @@
-import ControlLoop
-import Identity
-import Node
-import Primitives
-import Telemetry
+import FaultlineControlLoop
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// What all processes of the simulated SPIRE are configured with. Each host of the scenario's program has an agent, and the
 /// servers and responders follow on hosts of their own.
@@ -123,8 +123,8 @@ struct NoRequests: RequestSource {
   struct Request: RecordedOperation, RecordedOutcome {
     var name: StaticText { "" }
     var kind: OutcomeKind { .ok }
-    var arguments: [(name: StaticText, value: HistoryValue)] { [] }
-    var results: [(name: StaticText, value: HistoryValue)] { [] }
+    var arguments: [(name: StaticText, value: Value)] { [] }
+    var results: [(name: StaticText, value: Value)] { [] }
     func fold(into digest: inout Digest) {}
   }
 

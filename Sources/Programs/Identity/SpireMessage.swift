@@ -1,8 +1,8 @@
-import Identity
-import Node
-import Primitives
-import Raft
-import RaftHosting
+import FaultlineIdentity
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
 
 /// A request to the servers. All kinds but `sync` are also commands in their log.
 struct Call: Coded, AdministratorCommand {

@@ -1,4 +1,4 @@
-import Identity
+import FaultlineIdentity
 
 /// What the servers have told the agents about trust that has ended: roots that have left the bundle, and revoked SVIDs.
 /// It is rebuilt from their messages, so that the decisions of receivers can be checked against it.

@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Raft
-import RaftHosting
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
 
 /// A message between two members of the council. It is a Raft message.
 public typealias CouncilMessage = Message

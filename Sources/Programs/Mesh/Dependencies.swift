@@ -1,6 +1,6 @@
-import ControlLoop
-import Node
-import Primitives
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
 
 /// What the owner of a key needs to serve a request, besides its processor.
 public struct DependencySettings: Hashable, Sendable {

@@ -1,7 +1,7 @@
-import ControlLoop
-import Node
-import Primitives
-import Telemetry
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// The state that a node needs to repair its own faults and those of others: its control loop, its part in the council,
 /// its lessons, and the actions in progress.

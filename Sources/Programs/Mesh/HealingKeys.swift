@@ -1,8 +1,8 @@
-import ControlLoop
-import Language
-import Primitives
-import Raft
-import World
+import FaultlineControlLoop
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineWorld
 
 extension MeshSettings {
   /// `off`, `on`, or a map of settings.

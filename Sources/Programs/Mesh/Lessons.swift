@@ -1,6 +1,6 @@
-import CRDT
-import ControlLoop
-import Primitives
+import FaultlineCRDT
+import FaultlineControlLoop
+import FaultlinePrimitives
 
 /// What the nodes of a mesh learn from each other about faults and the remedies that help. This is both the shared
 /// state and the type of its deltas, each of which contains one lesson.

@@ -1,4 +1,4 @@
-import Primitives
+import FaultlinePrimitives
 
 /// The message that neighbors send each other in each round.
 public struct Hello: Hashable, Sendable {

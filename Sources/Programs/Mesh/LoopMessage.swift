@@ -1,5 +1,5 @@
-import ControlLoop
-import Primitives
+import FaultlineControlLoop
+import FaultlinePrimitives
 
 /// A message between the parts of an `Arrangement` that run on different nodes.
 public enum LoopMessage: Hashable, Sendable {

@@ -1,6 +1,6 @@
-import ControlLoop
-import Node
-import Primitives
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
 
 /// The node's part in an `Arrangement`: its messages to its advisor or supervisor, and its work as one of these for other nodes.
 extension Mesh {

@@ -1,6 +1,6 @@
-import ControlLoop
-import Node
-import Primitives
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
 
 /// The owner of a key looks up the upstream nodes, fetches the key's data from one, does the work, and writes a record.
 extension Mesh {

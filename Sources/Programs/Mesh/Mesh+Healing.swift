@@ -1,8 +1,8 @@
-import ControlLoop
-import Membership
-import Node
-import Primitives
-import Routing
+import FaultlineControlLoop
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRouting
 
 /// The node as the host of its control loop: what the loop observes, and when it runs.
 extension Mesh {

@@ -1,8 +1,8 @@
-import Membership
-import Node
-import Primitives
-import Routing
-import Telemetry
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRouting
+import FaultlineTelemetry
 
 extension Mesh {
   // MARK: Packets
@@ -40,9 +40,9 @@ extension Mesh {
   // MARK: Actions of the node's parts
 
   mutating func steer(
-    _ effects: inout Effects<Mesh>, _ body: (inout LinkState, inout Outbox<Routing.Action>) -> Void
+    _ effects: inout Effects<Mesh>, _ body: (inout LinkState, inout Outbox<FaultlineRouting.Action>) -> Void
   ) {
-    var actions = Outbox<Routing.Action>()
+    var actions = Outbox<FaultlineRouting.Action>()
     body(&routes, &actions)
     while let action = actions.popFirst() {
       switch action {

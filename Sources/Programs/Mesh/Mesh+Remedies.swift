@@ -1,7 +1,7 @@
-import ControlLoop
-import Node
-import Primitives
-import Routing
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRouting
 
 /// Carries out the orders of the control loop.
 extension Mesh {

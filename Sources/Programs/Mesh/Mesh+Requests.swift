@@ -1,7 +1,7 @@
-import Membership
-import Node
-import Primitives
-import Telemetry
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// Requests: received from clients of this node, and served by the owners of their keys.
 extension Mesh {

@@ -1,8 +1,8 @@
-import Membership
-import Node
-import Primitives
-import Routing
-import Telemetry
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRouting
+import FaultlineTelemetry
 
 /// The program `mesh`: nodes that have links to some of the others. They find routes to all nodes over these links,
 /// detect which nodes have failed, and forward requests to the owners of their keys. If healing is configured, they

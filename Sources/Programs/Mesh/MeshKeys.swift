@@ -1,8 +1,8 @@
-import Language
-import Membership
-import Primitives
-import Routing
-import World
+import FaultlineLanguage
+import FaultlineMembership
+import FaultlinePrimitives
+import FaultlineRouting
+import FaultlineWorld
 
 extension MeshSettings {
   /// - Parameter nodes: the names of the nodes, which some keys accept as values.

@@ -1,4 +1,4 @@
-import Scenarios
+import FaultlineScenarios
 
 extension Scenario.Measure {
   package static let detectionTime = Scenario.Measure(

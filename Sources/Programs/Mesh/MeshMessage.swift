@@ -1,16 +1,16 @@
-import CRDT
-import Membership
-import Node
-import Primitives
-import RaftHosting
-import Routing
+import FaultlineCRDT
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaftHosting
+import FaultlineRouting
 
 /// The messages between the nodes of a mesh. Neighbors send them directly. All other nodes are reached by packets,
 /// which are forwarded.
 public enum MeshMessage: WireMessage, Hashable {
   /// Shows that the link works.
   case hello(Hello)
-  case routing(Routing.Message)
+  case routing(FaultlineRouting.Message)
   case packet(MeshPacket)
   /// The decisions of the council.
   case registry(Registry)
@@ -21,7 +21,7 @@ public enum MeshMessage: WireMessage, Hashable {
   case learned(number: UInt64, of: UInt32, in: UInt32)
 
   public static let kinds: [StaticString] =
-    ["Hello"] + Routing.Message.kinds + Membership.Message.kinds
+    ["Hello"] + FaultlineRouting.Message.kinds + Membership.Message.kinds
     + ["Ask", "Answer", "Refusal", "Council", "Proposal", "Call", "Registry", "Lessons", "Learned", "Dependency"]
 
   public var kind: UInt8 {
@@ -91,7 +91,8 @@ public enum MeshMessage: WireMessage, Hashable {
           number: try reader.word32(), heard: try reader.word32(), ago: try reader.word32(),
           missed: try reader.byte(),
           registry: try reader.word64()))
-    case let kind where kind <= 2: message = .routing(try Routing.Message.decode(kind: kind - 1, from: &reader))
+    case let kind where kind <= 2:
+      message = .routing(try FaultlineRouting.Message.decode(kind: kind - 1, from: &reader))
     case let kind where kind <= 11 || kind == 15:
       message = .packet(try MeshPacket.decode(kind: kind, from: &reader))
     case 12: message = .registry(try Registry.decode(from: &reader))

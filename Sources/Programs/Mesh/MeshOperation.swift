@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// A request that is served by the owner of its key.
 public struct MeshOperation: RecordedOperation, Hashable {
@@ -14,7 +14,7 @@ public struct MeshOperation: RecordedOperation, Hashable {
   }
 
   public var name: StaticText { "ask" }
-  public var arguments: [(name: StaticText, value: HistoryValue)] { [("key", .integer(Int64(clamping: key)))] }
+  public var arguments: [(name: StaticText, value: Value)] { [("key", .integer(Int64(clamping: key)))] }
   public func fold(into digest: inout Digest) { digest.fold(key, UInt64(bitPattern: work.count)) }
 }
 
@@ -39,7 +39,7 @@ public enum MeshOutcome: RecordedOutcome, Hashable {
     }
   }
 
-  public var results: [(name: StaticText, value: HistoryValue)] {
+  public var results: [(name: StaticText, value: Value)] {
     switch self {
     case .served(let owner): [("by", .text(owner.name))]
     case .unreachable: [("error", .text("unreachable"))]

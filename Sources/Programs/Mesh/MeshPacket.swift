@@ -1,6 +1,6 @@
-import Membership
-import Node
-import Primitives
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
 
 /// A message for a node that may be many links away.
 public struct MeshPacket: Hashable, Sendable {

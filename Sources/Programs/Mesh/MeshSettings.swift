@@ -1,12 +1,12 @@
-import ControlLoop
-import Language
-import Membership
-import Node
-import Primitives
-import Raft
-import Routing
-import Scenarios
-import World
+import FaultlineControlLoop
+import FaultlineLanguage
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRouting
+import FaultlineScenarios
+import FaultlineWorld
 
 /// The settings of the program `mesh`.
 public struct MeshSettings: Hashable, Sendable {
@@ -87,17 +87,14 @@ public struct HealingSettings: Hashable, Sendable {
 }
 
 extension MeshSettings: ProgramSettings {
-  package static let name = "mesh"
-  package static let section = "mesh"
-  package static let operationsKey: String? = "mesh.requests"
-  package static let heals = true
-  package static let measures: [Scenario.Measure] = [
-    .spreadTime, .detectionTime, .falseDeaths, .diagnosisTime, .healTime, .healRate, .falseAlarms, .wrongActions,
-    .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
-    .falseDeathsAtHealthy, .remedies,
-    .remediesPerIncident, .repeatedRemedies, .handOvers, .handOverTime, .degradedAnswers,
-  ]
-  package static let faults: [any Fault.Type] = [Leave.self]
+  package static let about = ProgramDescription(
+    "mesh", faults: [Leave.self], operationsKey: "mesh.requests", heals: true,
+    measures: [
+      .spreadTime, .detectionTime, .falseDeaths, .diagnosisTime, .healTime, .healRate, .falseAlarms, .wrongActions,
+      .thrash, .incidentsOpen, .lessonsMissing, .healingMessages, .healingBytes, .falseDeathsOfHealthy,
+      .falseDeathsAtHealthy, .remedies, .remediesPerIncident, .repeatedRemedies, .handOvers, .handOverTime,
+      .degradedAnswers,
+    ])
 
   package var usesResources: Bool { work != nil }
 
@@ -146,7 +143,7 @@ extension MeshSettings: ProgramSettings {
     let programs = nodes.map { Mesh(id: NodeID(UInt32($0)), settings: shared) }
     let workload = requests.flatMap { rate in
       scenario.operationWindow.map { window in
-        Workload(
+        Arrivals(
           source: MeshSource(work: work), pacing: .rate(milliPerSecond: rate), start: window.lowerBound,
           stop: window.upperBound, targets: nodes)
       }

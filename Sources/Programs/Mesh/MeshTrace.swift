@@ -1,8 +1,8 @@
-import ControlLoop
-import Membership
-import Node
-import Primitives
-import Telemetry
+import FaultlineControlLoop
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// What a node remembers for its spans and metrics. It does not influence what the node does.
 struct MeshTrace: Sendable {

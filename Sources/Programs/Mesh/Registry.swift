@@ -1,4 +1,4 @@
-import Primitives
+import FaultlinePrimitives
 
 /// Which nodes of a mesh own keys, as decided by its council: all nodes except those that are out of service.
 /// Registries with the same version are equal.

@@ -1,5 +1,5 @@
-import Node
-import Primitives
+import FaultlineNode
+import FaultlinePrimitives
 
 /// The requests that a node is serving as the owner of their keys, in the order in which its host processes them, and
 /// statistics about them.

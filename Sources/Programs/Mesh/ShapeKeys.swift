@@ -1,7 +1,7 @@
-import Language
-import Primitives
-import Routing
-import World
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRouting
+import FaultlineWorld
 
 /// A shape that is described by one number, and by a seed if it is random.
 private struct NumberedShape: Sendable {

@@ -1,5 +1,5 @@
-import Node
-import Primitives
+import FaultlineNode
+import FaultlinePrimitives
 
 /// An administrator's command to the leader of a group.
 public enum AdminCommand: AdministratorCommand, Hashable {

@@ -1,8 +1,8 @@
-import Node
-import Primitives
-import RPC
-import Raft
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineRaft
+import FaultlineTelemetry
 
 /// A client's session. Within a session each request is applied once.
 struct KVClientSession: Hashable, Sendable {

@@ -1,8 +1,7 @@
-import KeyValue
-import Node
-import Primitives
-import RPC
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineTelemetry
 
 /// The spans and metrics of the client's attempts. They do not influence what the client does.
 extension KVClient {

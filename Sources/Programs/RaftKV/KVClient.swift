@@ -1,9 +1,9 @@
-import KeyValue
-import Node
-import Primitives
-import RPC
-import Raft
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineRaft
+import FaultlineTelemetry
+import FaultlineWorkloads
 
 /// A client: it follows hints to the leader, retries, and reports the outcome of each operation. An attempt without an
 /// answer may still be applied later. It may be repeated within the same session, because the store applies a request

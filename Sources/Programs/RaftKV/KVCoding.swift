@@ -1,6 +1,5 @@
-import KeyValue
-import Node
-import Primitives
+import FaultlineNode
+import FaultlinePrimitives
 
 /// The wire formats of operations and outcomes: a kind byte, followed by the fields. An optional byte string is encoded
 /// as one byte 0 if it is absent, and as one byte 1 followed by the string if it is present.

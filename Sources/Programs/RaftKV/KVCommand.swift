@@ -1,7 +1,6 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// A command that the leader appends to the log: a request for a session, or a request within one. Each server reads it
 /// once, in place from the entry's bytes, without copying them.

@@ -1,7 +1,6 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// The messages between the processes of a `raft-kv` cluster.
 public enum KVMessage: Sendable {

@@ -1,8 +1,8 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineTelemetry
+import FaultlineWorkloads
 
 /// Reads that need no entry in the log.
 extension KVServer {

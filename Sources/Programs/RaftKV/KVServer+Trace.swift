@@ -1,8 +1,7 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineTelemetry
 
 /// What a server remembers for its spans and metrics. It does not influence what the server does.
 struct KVServerTrace: Sendable {

@@ -1,9 +1,9 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
-import RaftHosting
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
+import FaultlineTelemetry
+import FaultlineWorkloads
 
 /// A server: its Raft state, the store that Raft replicates, and the clients that wait for answers.
 package struct KVServer: Sendable {
@@ -40,7 +40,9 @@ package struct KVServer: Sendable {
 
   mutating func step(_ input: Input<RaftKV>, context: inout StepContext, effects: inout Effects<RaftKV>) {
     let now = context.monotonic
-    (trace.isOn, trace.measures, trace.isTraced) = (context.telemetry, context.measures, context.isTraced)
+    trace.isOn = context.telemetry
+    trace.measures = context.measures
+    trace.isTraced = context.isTraced
     switch input {
     case .started(let recovered):
       guard recover(recovered) else {

@@ -1,7 +1,6 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// The store's sessions. Methods that change them return the resulting change of the store's fingerprint.
 struct KVSessions: Sendable {

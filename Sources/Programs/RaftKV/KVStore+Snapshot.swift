@@ -1,6 +1,6 @@
-import Compression
-import Primitives
-import Raft
+import FaultlineCompression
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// The serialized form of a store: its sessions with the results that they remember, then its values, each with the
 /// fingerprint of the entry that wrote it. Equal stores have equal bytes, whatever their history.

@@ -1,7 +1,6 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// The replicated state machine: values by key, and the results of recent requests in each session, so that a request
 /// that entered the log twice is applied once (Raft paper, section 8; dissertation, 6.3).

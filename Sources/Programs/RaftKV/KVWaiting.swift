@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// Clients that wait for entries in this server's log.
 struct KVWaiting: Sendable {

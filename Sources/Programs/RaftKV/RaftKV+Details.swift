@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Raft
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineTelemetry
 
 /// The details of a process that are shown to users.
 extension RaftKV {

@@ -1,4 +1,4 @@
-import Primitives
+import FaultlinePrimitives
 
 /// What a real host needs of the program besides its steps.
 extension RaftKV {
@@ -16,7 +16,8 @@ extension RaftKV {
     guard let settings = boxedServer?.value.settings else { return nil }
     var section = RaftSettings(
       rules: settings.rules, sessions: settings.sessions, snapshots: settings.snapshots, wireVersion: wireVersion)
-    (section.voters, section.begin.leader) = (settings.voters, settings.campaignsAtOnce)
+    section.voters = settings.voters
+    section.begin.leader = settings.campaignsAtOnce
     return section
   }
 }

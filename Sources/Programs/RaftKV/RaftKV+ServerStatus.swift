@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// The state of a server that checkers read.
 extension RaftKV {

@@ -1,15 +1,14 @@
-import KeyValue
-import Node
-import Primitives
-import RPC
-import Raft
-import RaftHosting
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineRaft
+import FaultlineRaftHosting
 
 /// The program `raft-kv`: a replicated key-value store and its clients.
 public struct RaftKV: Program {
   public typealias Message = KVMessage
   public typealias Record = RaftRecord
-  public typealias Requests = KVWorkload
+  public typealias Requests = KVRequests
 
   public static let tags = [
     Tag("leader", bit: bit(of: .leader)), Tag("follower", bit: bit(of: .follower)),

@@ -1,5 +1,5 @@
-import Primitives
-import Raft
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// When a server of the key-value store takes a snapshot, and how it is compressed. How much of the log is kept, and
 /// how snapshots are sent, is configured by the group's `Limits`.

@@ -1,5 +1,5 @@
-import Primitives
-import Raft
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// A version of the protocol between servers. The protocol between clients and servers has only one version.
 public struct WireVersion: RawRepresentable, Hashable, Comparable, Sendable {

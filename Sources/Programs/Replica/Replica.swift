@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Replication
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineReplication
+import FaultlineTelemetry
 
 /// The program `crdt`: replicas of a few shared objects. Each replica changes them independently, and gossip
 /// distributes the changes. A replica answers as soon as its own disk has the state that the answer is based on, even

@@ -1,5 +1,5 @@
-import Primitives
-import Replication
+import FaultlinePrimitives
+import FaultlineReplication
 
 /// What the collections of tombstones have done.
 struct CollectionsView: Sendable {

@@ -1,8 +1,8 @@
-import Node
-import Primitives
-import Replication
-import Scenarios
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineReplication
+import FaultlineScenarios
+import FaultlineTelemetry
 
 /// Checks replicas of shared objects against the guarantees of conflict-free replicated data types. The invariants are
 /// in `ReplicaInvariant`. It also records since when each replica has known each change, which is how convergence is

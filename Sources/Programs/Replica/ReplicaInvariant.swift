@@ -1,4 +1,4 @@
-import Telemetry
+import FaultlineTelemetry
 
 /// The invariants that `ReplicaChecker` checks.
 package enum ReplicaInvariant {

@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Replication
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineReplication
 
 /// A message between two replicas.
 public struct ReplicaMessage: WireMessage, Hashable {

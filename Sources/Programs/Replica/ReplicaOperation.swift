@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
 
 /// An operation on the shared objects of a replica.
 public enum ReplicaOperation: RecordedOperation, Hashable {
@@ -42,7 +42,7 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     }
   }
 
-  public var arguments: [(name: StaticText, value: HistoryValue)] {
+  public var arguments: [(name: StaticText, value: Value)] {
     switch self {
     case .increment(let amount): [("by", .integer(Int64(clamping: amount)))]
     case .adjust(let amount): [("by", .integer(amount))]
@@ -108,12 +108,12 @@ public enum ReplicaOutcome: RecordedOutcome, Hashable {
 
   public var kind: OutcomeKind { .ok }
 
-  public var results: [(name: StaticText, value: HistoryValue)] {
+  public var results: [(name: StaticText, value: Value)] {
     guard case .read(let reading) = self else { return [] }
     return [
       ("counter", .integer(Int64(clamping: reading.counter))), ("balance", .integer(reading.balance)),
       ("elements", .integer(Int64(reading.elements))),
-      ("register", reading.register.map { .integer(Int64(clamping: $0)) } ?? .none),
+      ("register", reading.register.map { .integer(Int64(clamping: $0)) } ?? .null),
       ("keys", .integer(Int64(reading.keys))),
     ]
   }

@@ -1,9 +1,9 @@
-import Language
-import Node
-import Primitives
-import Replication
-import Scenarios
-import World
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineReplication
+import FaultlineScenarios
+import FaultlineWorld
 
 /// The settings of the program `crdt`.
 public struct ReplicaSettings: Hashable, Sendable {
@@ -33,11 +33,9 @@ public struct ReplicaSettings: Hashable, Sendable {
 }
 
 extension ReplicaSettings: ProgramSettings {
-  package static let name = "crdt"
-  package static let section = "crdt"
-  package static let measures: [Scenario.Measure] = [
-    .spreadTime, .lostChanges, .tombstones, .collectedTombstones, .evictions, .changedByEviction,
-  ]
+  package static let about = ProgramDescription(
+    "crdt",
+    measures: [.spreadTime, .lostChanges, .tombstones, .collectedTombstones, .evictions, .changedByEviction])
 
   package static func keys(_ nodes: [String]) -> Section<ReplicaSettings> {
     Section(

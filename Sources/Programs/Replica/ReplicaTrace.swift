@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Replication
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineReplication
+import FaultlineTelemetry
 
 /// A replica's spans and metrics; `SpanType` and `Metric` describe them. They do not influence what the replica does.
 struct ReplicaTrace: Sendable {

@@ -1,5 +1,5 @@
-import Primitives
-import Replication
+import FaultlinePrimitives
+import FaultlineReplication
 
 /// All changes to shared objects, each with the changes that its replica knew before, and the specifications of the objects. The
 /// only code shared with the objects themselves is that of operations, dots, timestamps and version vectors.

@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Replication
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineReplication
+import FaultlineTelemetry
 
 /// The name of a shared object in scenarios.
 package enum SharedObject: String, CaseIterable, Sendable {

@@ -1,6 +1,6 @@
-import ControlLoop
-import Primitives
-import World
+import FaultlineControlLoop
+import FaultlinePrimitives
+import FaultlineWorld
 
 extension FaultAction {
   /// The sides of a link fault or of a partition in one direction.

@@ -1,9 +1,9 @@
-import ControlLoop
-import Node
-import Primitives
-import Scenarios
-import Telemetry
-import World
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
 
 /// Evaluates the control loops of a mesh. Compares their reports with the faults that were actually injected, which no
 /// node can see.

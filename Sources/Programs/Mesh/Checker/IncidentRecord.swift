@@ -1,6 +1,6 @@
-import ControlLoop
-import Outcomes
-import Primitives
+import FaultlineControlLoop
+import FaultlineOutcomes
+import FaultlinePrimitives
 
 extension Cause {
   /// The name of the cause in files.

@@ -1,6 +1,6 @@
-import Membership
-import Node
-import Primitives
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
 
 /// What one node's failure detector has done since the node started.
 struct DetectorView: Sendable {

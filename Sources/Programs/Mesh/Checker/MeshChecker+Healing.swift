@@ -1,7 +1,7 @@
-import CRDT
-import ControlLoop
-import Node
-import Primitives
+import FaultlineCRDT
+import FaultlineControlLoop
+import FaultlineNode
+import FaultlinePrimitives
 
 /// Something that a node's control loop has reported.
 package struct HealingEvent: Hashable, Sendable {

@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Scenarios
-import World
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
 
 extension MeshChecker: ProgramChecker {
   package static func run(

@@ -1,5 +1,5 @@
-import Node
-import Primitives
+import FaultlineNode
+import FaultlinePrimitives
 
 /// Which nodes have accepted and served each request.
 struct RequestsView: Sendable {

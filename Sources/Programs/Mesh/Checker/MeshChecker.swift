@@ -1,9 +1,9 @@
-import Membership
-import Node
-import Primitives
-import Routing
-import Scenarios
-import Telemetry
+import FaultlineMembership
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRouting
+import FaultlineScenarios
+import FaultlineTelemetry
 
 /// A node began to consider a member dead that was up.
 struct FalseDeath: Sendable {

@@ -1,6 +1,6 @@
-import Primitives
-import Raft
-import Scenarios
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
 
 /// Records when each server has applied the committed log.
 ///
@@ -26,7 +26,8 @@ struct AppliedSpread: Sendable {
       }
     }
     guard applied > servers[server].applied else { return }
-    (servers[server].applied, servers[server].at) = (applied, now)
+    servers[server].applied = applied
+    servers[server].at = now
     while servers[server].next < spreads.count, spreads[servers[server].next].number <= applied {
       spreads[servers[server].next].knownAt[server] = now
       servers[server].next += 1

@@ -1,5 +1,5 @@
-import Node
-import Raft
+import FaultlineNode
+import FaultlineRaft
 
 /// What a server's disk is certain to hold, derived from its writes and from the syncs that have completed.
 ///

@@ -1,4 +1,4 @@
-import Raft
+import FaultlineRaft
 
 /// The leader of each term.
 struct Leaderships: Sendable {

@@ -1,5 +1,5 @@
-import Primitives
-import Raft
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// A log in which each entry is reduced to a hash of itself and all entries before it. Two logs are equal up to an
 /// index if and only if their hashes at that index are equal (except for collisions of 64-bit hashes).

@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// What a leader and one follower have sent to each other during this leadership, as seen in their messages.
 struct Correspondence: Sendable {

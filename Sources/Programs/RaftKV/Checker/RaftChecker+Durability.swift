@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Raft
-import RaftHosting
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
 
 /// Checks that data is durable when it must be, and that it is still there after a restart.
 extension RaftChecker {

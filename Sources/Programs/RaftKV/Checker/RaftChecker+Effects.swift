@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Raft
-import RaftHosting
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
 
 /// Examines what a step has sent and written.
 extension RaftChecker {

@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// Checks who receives votes. A working leader must not be replaced: it grants no votes itself, and a server that hears
 /// from it grants no pre-vote and, with leader stickiness, no vote.

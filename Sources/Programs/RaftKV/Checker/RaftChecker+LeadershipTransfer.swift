@@ -1,5 +1,5 @@
-import Primitives
-import Raft
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// Leadership transfer (dissertation, 3.10).
 extension RaftChecker {

@@ -1,5 +1,5 @@
-import Primitives
-import Raft
+import FaultlinePrimitives
+import FaultlineRaft
 
 extension RaftChecker {
   /// Counts committed entries that are lost: those that are missing in the log that would win an election now.

@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// A configuration that is in some log.
 struct SeenConfiguration: Sendable {

@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// A read that a server has not answered yet.
 struct OpenRead: Sendable {

@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// Checks snapshots and the removal of log entries. The checker itself keeps all entries: its copy of a log that begins
 /// with a snapshot still has the entries that the snapshot covers.

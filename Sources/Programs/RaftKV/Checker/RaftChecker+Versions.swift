@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// Checks the versions in which servers send messages, and what they do with messages in a version that they do not
 /// support.

@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Raft
-import Telemetry
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineTelemetry
 
 /// Checks a `raft-kv` cluster against everything that Raft guarantees. The invariants are in `RaftInvariant`.
 ///
@@ -70,7 +70,8 @@ public struct RaftChecker: Checker {
     case .message(.raft(.appendEntries(let request), _), _) where !isForeign:
       // The server has accepted the request if it is a follower in the term of the request.
       if request.term == serverStatus.term, serverStatus.role == .follower {
-        (views[process].heardAt, views[process].heardIn) = (now, request.term)
+        views[process].heardAt = now
+        views[process].heardIn = request.term
       }
     case .message(.raft(.timeoutNow(let request), _), _) where !isForeign:
       checkSuccession(request, serverStatus, step)

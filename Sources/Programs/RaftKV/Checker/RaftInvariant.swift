@@ -1,4 +1,4 @@
-import Telemetry
+import FaultlineTelemetry
 
 /// The invariants that `RaftChecker` checks, by the names that its violations have. The first five are those of the Raft
 /// paper (figure 3). The others are what these depend on if disks lose data and servers restart.

@@ -1,6 +1,6 @@
-import Node
-import Primitives
-import Raft
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// A server's votes in all of its incarnations.
 struct VoteLedger: Sendable {

@@ -1,6 +1,6 @@
-import Primitives
-import Raft
-import Scenarios
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
 
 /// Measures elections: how long each took, how many terms it needed, and whether its first vote was split.
 ///
@@ -68,7 +68,10 @@ package struct ElectionMeter: Sendable {
     if candidateSince == nil { candidateSince = now }
     if lostAt == nil { lostAt = now }
     guard !asks else { return }
-    if firstTerm == nil { (firstTerm, firstCandidate) = (term, process) }
+    if firstTerm == nil {
+      firstTerm = term
+      firstCandidate = process
+    }
     if term == firstTerm, process != firstCandidate { firstIsContested = true }
     if term > lastTerm {
       lastTerm = term
@@ -152,6 +155,10 @@ package struct ElectionMeter: Sendable {
   private mutating func begin(lostAt: Instant?) {
     self.lostAt = lostAt
     candidateSince = nil
-    (firstTerm, firstCandidate, firstIsContested, firstIsWon, terms) = (nil, nil, false, false, 0)
+    firstTerm = nil
+    firstCandidate = nil
+    firstIsContested = false
+    firstIsWon = false
+    terms = 0
   }
 }

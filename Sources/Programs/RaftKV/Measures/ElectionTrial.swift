@@ -1,7 +1,7 @@
-import Node
-import Primitives
-import Scenarios
-import World
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
 
 /// A single election of a scenario. The run ends as soon as the election is decided, because published experiments
 /// consist of tens of thousands of elections.

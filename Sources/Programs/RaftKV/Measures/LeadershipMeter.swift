@@ -1,5 +1,5 @@
-import Primitives
-import Raft
+import FaultlinePrimitives
+import FaultlineRaft
 
 /// Measures how long a group has no serving leader. A leader serves once it has committed an entry since its election.
 /// The time until the first leader serves does not count.
@@ -43,7 +43,10 @@ package struct LeadershipMeter: Sendable {
       failovers.append(now - lostAt)
       closed = closed + (now - lostAt)
     }
-    (serving, lostAt, heard, heardAt) = (process, nil, nil, now)
+    serving = process
+    lostAt = nil
+    heard = nil
+    heardAt = now
   }
 
   /// A server answers the serving leader.
@@ -58,7 +61,8 @@ package struct LeadershipMeter: Sendable {
     guard serving == process else { return false }
     guard moment == .never || heard.map({ moment > $0 }) ?? true else { return false }
     let before = heardAt
-    (heard, heardAt) = (moment, moment == .never ? now : max(heardAt, answeredAt))
+    heard = moment
+    heardAt = moment == .never ? now : max(heardAt, answeredAt)
     // The leader was cut off for a while, and no other leader was elected.
     if heardAt - before > longestSilence { closed = closed + (heardAt - before) }
     return true

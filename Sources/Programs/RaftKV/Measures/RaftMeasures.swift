@@ -1,7 +1,7 @@
-import Scenarios
+import FaultlineScenarios
 
 extension RaftSettings {
-  package static let measures: [Scenario.Measure] = [
+  static let ownMeasures: [Scenario.Measure] = [
     .leaderChanges, .elections, .failoverTime, .leaderlessTime, .lostWrites, .electionTime, .electionTerms,
     .splitVote,
     .membershipChanges, .membershipChangesOpen, .leadershipTransfers, .snapshotsTaken, .snapshotsInstalled,
@@ -9,7 +9,7 @@ extension RaftSettings {
     .snapshotBytesSaved,
   ]
 
-  package static let marks: [Scenario.Mark] = [
+  static let ownMarks: [Scenario.Mark] = [
     .electionWon, .leaderDeposed, .leaderCrashed, .splitVote, .logTruncated, .snapshotTaken, .snapshotInstalled,
     .membershipChanged, .leadershipTransferred, .repairFinished, .readDuringLeaderChange, .leaseExpired,
     .sessionExpired,

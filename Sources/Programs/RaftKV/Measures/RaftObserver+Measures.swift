@@ -1,9 +1,9 @@
-import Node
-import Primitives
-import Raft
-import Scenarios
-import Telemetry
-import World
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
 
 extension RaftObserver: ProgramChecker {
   package static func run(

@@ -1,9 +1,9 @@
-import Node
-import Primitives
-import Raft
-import Scenarios
-import Telemetry
-import World
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
 
 /// The checker of a `raft-kv` run. It also measures elections, because that requires observing the same steps.
 package struct RaftObserver: Checker {

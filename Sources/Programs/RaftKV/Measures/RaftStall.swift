@@ -1,8 +1,8 @@
-import Node
-import Primitives
-import Raft
-import Scenarios
-import World
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+import FaultlineWorld
 
 /// Explains what a stalled Raft cluster waits for, from the state of its nodes: which servers campaign and which reject
 /// them, or what a leader lacks.

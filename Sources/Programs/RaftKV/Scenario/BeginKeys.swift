@@ -1,7 +1,7 @@
-import Language
-import Primitives
-import Raft
-import World
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineWorld
 
 /// The keys of `begin`, which describes what the servers have stored when the run begins.
 extension RaftSettings.Begin {

@@ -1,8 +1,8 @@
-import Language
-import Node
-import Primitives
-import Scenarios
-import World
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
 
 /// One part of a membership change: what to do, and with which servers.
 package struct MembershipPart: Hashable, Sendable {

@@ -1,8 +1,8 @@
-import Language
-import Primitives
-import Raft
-import Scenarios
-import World
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+import FaultlineWorld
 
 extension RaftSettings {
   /// - Parameter nodes: the names of the nodes, which some keys accept as values.
@@ -49,7 +49,7 @@ extension RaftSettings {
   }
 
   /// The settings that a variant may change when a node is restarted. All others belong to the whole group.
-  package static let variantKeys: Section<RaftSettings>? = Section("The settings of one variant.", RaftSettings()) {
+  package static let variantKeys = Section("The settings of one variant.", RaftSettings()) {
     rules(ofVariant: true)
   } check: { raft, fields throws(ScenarioError) in
     try raft.rules.timing.check(fields)
@@ -118,7 +118,7 @@ extension RaftSettings {
   ).page("raft.md#wire-versions")
 
   /// The settings that can be given for a single node.
-  package static let nodeKeys: Section<RaftSettings>? = Section(
+  package static let nodeKeys = Section(
     "The settings that differ for this node's server.", RaftSettings()
   ) {
     wireVersion

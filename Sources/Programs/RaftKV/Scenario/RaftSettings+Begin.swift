@@ -1,4 +1,4 @@
-import Primitives
+import FaultlinePrimitives
 
 extension RaftSettings {
   /// What the servers of a group have stored when a run begins. This reproduces the setup of published experiments.

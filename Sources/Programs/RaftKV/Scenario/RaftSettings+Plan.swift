@@ -1,11 +1,10 @@
-import KeyValue
-import Node
-import Primitives
-import Raft
-import RaftHosting
-import Scenarios
-import Telemetry
-import World
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
 
 extension RaftSettings {
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<RaftKV> {
@@ -29,7 +28,9 @@ extension RaftSettings {
         return RaftKV(server: NodeID(UInt32(place)), settings: settings)
       }
     }
-    let workload = scenario.workload.map { $0.requests($0.operations, nodes: servers) }
+    let workload = scenario.workload.map { plan in
+      plan.arrivals(nodes: servers) { KVRequests($0, valueSize: plan.valueSize, reads: plan.reads) }
+    }
     var plan = scenario.plan(
       seed: seed, programs: programs(self.rules(seed: seed, keepsLeaders: scenario.keepsLeaders)),
       workload: workload, telemetry)

@@ -1,32 +1,30 @@
-import KeyValue
-import Language
-import Primitives
-import Raft
-import Scenarios
-import World
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+import FaultlineWorkloads
+import FaultlineWorld
 
 // Settings of single nodes, and variants, with which nodes may be restarted.
 
 extension RaftSettings {
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
-    guard let keys = Self.nodeKeys else { return }
-    let version = try keys.read(field).wireVersion
+    let version = try Self.nodeKeys.read(field).wireVersion
     if field.inner("wire_version") != nil { ownVersions.append(OwnVersion(node: node, wireVersion: version)) }
   }
 
   package func written(ofNode node: NodeID) -> Spelling.Pairs {
     guard let own = ownVersions.first(where: { $0.node == node }) else { return [] }
-    return Self.nodeKeys?.write(RaftSettings(wireVersion: own.wireVersion)) ?? []
+    return Self.nodeKeys.write(RaftSettings(wireVersion: own.wireVersion))
   }
 
   package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {
-    guard let keys = Self.variantKeys else { return }
     guard !randomises else {
       throw ScenarioError(
         at: field.keyPlace,
         "\(field.name) beside 'randomise', by which each seed draws all settings; expected one of the two")
     }
-    let settings = try keys.read(field, over: self)
+    let settings = try Self.variantKeys.read(field, over: self)
     let version = field.inner("wire_version").map { _ in settings.wireVersion }
     let changesVersion = version.map { $0 != wireVersion || ownVersions.contains { $0.wireVersion != version } }
     guard settings.rules != rules || changesVersion == true else {
@@ -39,7 +37,7 @@ extension RaftSettings {
   package func written(ofVariant place: Int) -> Spelling.Pairs {
     let variant = variants[place]
     let settings = RaftSettings(rules: variant.rules, wireVersion: variant.wireVersion ?? .newest)
-    return (Self.variantKeys?.write(settings) ?? []).filter {
+    return Self.variantKeys.write(settings).filter {
       $0.key != "wire_version" || variant.wireVersion != nil
     }
   }
@@ -49,7 +47,7 @@ extension RaftSettings {
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)
   {
-    guard let workload, workload.operations.reads[Int(ReadMode.lease.rawValue)] > 0 else { return }
+    guard let workload, workload.plan.reads[Int(ReadMode.lease.rawValue)] > 0 else { return }
     guard rules.grantsLeases else {
       throw ScenarioError(
         at: (workload.field.inner("reads") ?? workload.field).value.place,

@@ -1,9 +1,9 @@
-import Language
-import Node
-import Primitives
-import Raft
-import Scenarios
-import World
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+import FaultlineWorld
 
 /// The settings of the program `raft-kv`.
 package struct RaftSettings: Hashable, Sendable {
@@ -54,16 +54,17 @@ package struct RaftSettings: Hashable, Sendable {
   }
 }
 
-extension RaftSettings: ProgramSettings {
-  package static let name = "raft-kv"
-  package static let section = "raft"
-  package static let hasClients = true
-  package static let operationsKey: String? = "a workload"
-  package static let faults: [any Fault.Type] = [MembershipCommand.self, LeadershipTransfer.self]
-  package static let roles: [ProgramTraits.Role] = [
-    .init("leader", tag: "leader"), .init("follower", tag: "follower"),
-    .init("followers", tag: "follower", selectsAll: true), .init("candidate", tag: "candidate"),
-  ]
+extension RaftSettings: VariedSettings, DrawnSettings {
+  package static let about = ProgramDescription(
+    "raft-kv", section: "raft",
+    roles: [
+      .init("leader", tag: "leader"), .init("follower", tag: "follower"),
+      .init("followers", tag: "follower", selectsAll: true), .init("candidate", tag: "candidate"),
+    ],
+    faults: [MembershipCommand.self, LeadershipTransfer.self],
+    client: ClientDescription(
+      KVRequests.functions, standard: "register", keys: ["reads", "value_size", "sessions", "retry"]),
+    measures: ownMeasures, marks: ownMarks)
 
   package var variantNames: [String] { variants.map(\.name) }
 
@@ -89,7 +90,8 @@ extension RaftSettings: ProgramSettings {
     var raft = self
     raft.rules = rules(seed: seed, keepsLeaders: scenario.keepsLeaders)
     raft.snapshots = snapshots(seed: seed)
-    (raft.randomises, raft.drawsSnapshots) = (false, false)
+    raft.randomises = false
+    raft.drawsSnapshots = false
     return raft
   }
 
@@ -115,7 +117,9 @@ extension RaftSettings {
   /// because a failure may be about that.
   fileprivate mutating func reset(to settings: RaftSettings) {
     var settings = settings
-    (settings.variants, settings.ownVersions, settings.election) = (variants, ownVersions, election)
+    settings.variants = variants
+    settings.ownVersions = ownVersions
+    settings.election = election
     self = settings
   }
 }

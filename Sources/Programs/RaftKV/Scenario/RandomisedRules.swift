@@ -1,7 +1,7 @@
-import KeyValue
-import Primitives
-import Raft
-import Scenarios
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineScenarios
+import FaultlineWorkloads
 
 /// The Raft settings that a seed chooses if the scenario randomizes them. Limits matter only when they are reached, and
 /// with random limits some seeds reach them.
@@ -99,7 +99,7 @@ extension Scenario {
   /// them, a removed server that does not know of its removal deposes one leader after another, and a leader outside
   /// the healed core that hears from no server never steps down.
   package var keepsLeaders: Bool {
-    let leases = workload?.operations.reads[Int(ReadMode.lease.rawValue)] ?? 0
+    let leases = workload?.reads[Int(ReadMode.lease.rawValue)] ?? 0
     return leases > 0 || changesMembership || heals == .core
   }
 }

@@ -1,0 +1,170 @@
+import FaultlinePrimitives
+
+/// A map with a known set of keys. `init` rejects others, so that a misspelled key is not reported as missing.
+package struct FieldReader {
+  /// The map's path for messages, such as `network` or `cluster.raft`; empty for the whole file.
+  package let name: String
+  private let called: String
+  package let place: Place
+  private let entries: [Tree.Entry]
+
+  /// - Throws: if `tree` is no map, or has a key that is not in `keys`. Keys in `later` are reported as not available
+  ///   in this version.
+  package init(
+    _ tree: Tree, name: String, keys: [String], later: [String] = [], whole: String = "the scenario"
+  ) throws(ScenarioError) {
+    let called = name.isEmpty ? whole : name
+    guard case .map(let entries) = tree.content else {
+      throw ScenarioError(
+        at: tree.place, "\(called): found \(tree.found); expected a map with \(alternatives(keys))")
+    }
+    for entry in entries where !keys.contains(entry.key) {
+      guard !later.contains(entry.key) else {
+        throw ScenarioError(at: entry.place, "\(quoted(entry.key)) is not available in this version")
+      }
+      let offer = suggestion(for: entry.key, among: keys)
+      throw ScenarioError(
+        at: entry.place,
+        "unknown key \(quoted(entry.key)) in \(called)"
+          + (offer.isEmpty ? "; expected \(alternatives(keys))" : offer))
+    }
+    self.name = name
+    self.called = called
+    place = tree.place
+    self.entries = entries
+  }
+
+  package func optional(_ key: String) -> Field? {
+    entries.first { $0.key == key }.map {
+      Field(name: name.isEmpty ? key : "\(name).\(key)", keyPlace: $0.place, value: $0.value)
+    }
+  }
+
+  /// - Throws: if the key is missing; the error has the position of the map.
+  package func required(_ key: String) throws(ScenarioError) -> Field {
+    guard let field = optional(key) else {
+      throw ScenarioError(at: place, "\(called) has no key '\(key)'; it is required")
+    }
+    return field
+  }
+
+  /// Returns the only key of `choices` that the map has. It is an error if it has none of them, or several.
+  package func exactlyOne(of choices: [String]) throws(ScenarioError) -> (key: String, field: Field) {
+    var found: (key: String, field: Field)?
+    for entry in entries where choices.contains(entry.key) {
+      guard let field = optional(entry.key) else { continue }
+      if let found {
+        throw ScenarioError(
+          at: entry.place, "\(name) has both '\(found.key)' and '\(entry.key)'; expected one of them")
+      }
+      found = (entry.key, field)
+    }
+    guard let found else {
+      throw ScenarioError(at: place, "\(name) has none of \(alternatives(choices)); expected one")
+    }
+    return found
+  }
+}
+
+/// A value with the name and position of its key.
+package struct Field {
+  package let name: String
+  package let keyPlace: Place
+  package let value: Tree
+
+  package init(name: String, keyPlace: Place, value: Tree) {
+    self.name = name
+    self.keyPlace = keyPlace
+    self.value = value
+  }
+
+  /// An error about the value.
+  package func error(_ message: String) -> ScenarioError { ScenarioError(at: value.place, "\(name): \(message)") }
+  /// An error about the key, which should not be there or needs others.
+  package func keyError(_ message: String) -> ScenarioError { ScenarioError(at: keyPlace, "\(name): \(message)") }
+  package func mismatch(expected: String) -> ScenarioError { error("found \(value.found); expected \(expected)") }
+
+  /// The keys and values of this map, in order; nil if this is no map.
+  package var entries: [(key: String, field: Field)]? {
+    guard case .map(let entries) = value.content else { return nil }
+    return entries.map { ($0.key, Field(name: "\(name).\($0.key)", keyPlace: $0.place, value: $0.value)) }
+  }
+
+  /// Returns the value of a key in this map; nil if this is no map or has no such key.
+  package func inner(_ key: String) -> Field? { entries?.first { $0.key == key }?.field }
+
+  package func element(_ tree: Tree) -> Field { Field(name: name, keyPlace: tree.place, value: tree) }
+
+  // MARK: Texts
+
+  package func text(_ expected: @autoclosure () -> String) throws(ScenarioError) -> String {
+    guard case .text(let text, _) = value.content, !value.isNothing else { throw mismatch(expected: expected()) }
+    return text
+  }
+
+  package func flag() throws(ScenarioError) -> Bool {
+    guard case .text(let text, plain: true) = value.content, text == "true" || text == "false" else {
+      throw mismatch(expected: "true or false")
+    }
+    return text == "true"
+  }
+
+  package func word(of words: [String], later: [String] = []) throws(ScenarioError) -> String {
+    let word = try text(alternatives(words))
+    guard !words.contains(word) else { return word }
+    guard !later.contains(word) else { throw error("\(quoted(word)) is not available in this version") }
+    throw mismatch(expected: alternatives(words) + suggestion(for: word, among: words))
+  }
+
+  package func word<Word: CaseIterable & RawRepresentable>(_: Word.Type) throws(ScenarioError) -> Word
+  where Word.RawValue == String {
+    let text = try word(of: Word.allCases.map(\.rawValue))
+    guard let word = Word(rawValue: text) else { throw mismatch(expected: "a word") }
+    return word
+  }
+
+  // MARK: Quantities
+
+  package func quantity<Value>(_ expected: String, _ parse: (String) throws(Malformed) -> Value)
+    throws(ScenarioError) -> Value
+  {
+    let text = try text(expected)
+    do throws(Malformed) { return try parse(text) } catch { throw mismatch(expected: error.message) }
+  }
+
+  package func integer(in bounds: ClosedRange<UInt64>) throws(ScenarioError) -> UInt64 {
+    let expected = "a whole number from \(bounds.lowerBound) to \(bounds.upperBound)"
+    guard case .text(let text, plain: true) = value.content,
+      let number = try? Units.integer(text), bounds.contains(number)
+    else { throw mismatch(expected: expected) }
+    return number
+  }
+
+  package func duration() throws(ScenarioError) -> Nanoseconds {
+    try quantity("a duration such as 10ms or 2s", Units.duration)
+  }
+
+  package func positiveDuration() throws(ScenarioError) -> Nanoseconds {
+    let duration = try duration()
+    guard duration > .zero else { throw mismatch(expected: "a duration above 0") }
+    return duration
+  }
+
+  package func percentage() throws(ScenarioError) -> Ratio {
+    try quantity("a percentage such as 0.1%", Units.percentage)
+  }
+
+  // MARK: Lists
+
+  package func list(_ expected: String) throws(ScenarioError) -> [Field] {
+    guard case .list(let elements) = value.content else { throw mismatch(expected: expected) }
+    return elements.map(element)
+  }
+
+  /// Returns the elements of a list, or the value itself if it is no list. An empty list is an error.
+  package func oneOrMore(_ expected: String) throws(ScenarioError) -> [Field] {
+    guard case .list(let elements) = value.content else { return [self] }
+    guard !elements.isEmpty else { throw error("found an empty list; expected \(expected)") }
+    return elements.map(element)
+  }
+}

@@ -1,0 +1,193 @@
+import FaultlinePrimitives
+
+// Formats of quantities, words and lists. Their errors say which values are accepted.
+
+extension Format where Value: FixedWidthInteger & Sendable {
+  package static func integer(_ bounds: ClosedRange<Value>) -> Format {
+    var schema: SchemaValue = ["type": "integer", "minimum": .number(Int(bounds.lowerBound))]
+    if let most = Int(exactly: bounds.upperBound) { schema.append("maximum", .number(most)) }
+    return Format(
+      read: { field throws(ScenarioError) in
+        Value(try field.integer(in: UInt64(bounds.lowerBound)...UInt64(bounds.upperBound)))
+      },
+      write: { "\($0)" }, schema: schema)
+  }
+
+  /// A size in bytes, such as 64kB.
+  package static func size(_ bounds: ClosedRange<UInt64>) -> Format {
+    Format(
+      read: { field throws(ScenarioError) in
+        Value(
+          try field.quantity("a size such as 64KiB") { text throws(Malformed) in try Units.size(text, in: bounds) })
+      },
+      write: { Units.sizeText(UInt64($0)) }, schema: ScenarioSchema.reference("size"))
+  }
+
+  /// A percentage, stored as an integer. With four `decimals`, its unit is one millionth.
+  package static func parts(decimals: Int, _ bounds: ClosedRange<UInt64>, _ expected: String) -> Format {
+    Format(
+      read: { field throws(ScenarioError) in
+        let parts = try field.quantity(expected) { text throws(Malformed) in
+          try Units.parts(text, decimals: decimals)
+        }
+        guard bounds.contains(parts) else { throw field.mismatch(expected: expected) }
+        return Value(parts)
+      },
+      write: { Units.decimalText(UInt64($0), scale: decimals) + "%" },
+      schema: ScenarioSchema.reference("percentage"))
+  }
+
+  /// A share from 1 % to 99 %, in parts per million.
+  package static var threshold: Format { parts(decimals: 4, 10_000...990_000, "a percentage from 1% to 99%") }
+
+  /// A number without a unit, stored in thousandths. `least` and `most` are in thousandths too.
+  package static func thousandths(_ least: UInt64, _ most: UInt64, _ expected: String) -> Format {
+    Format(
+      read: { field throws(ScenarioError) in
+        let value = try field.quantity("a number such as 1.6") { text throws(Malformed) in
+          try Units.thousandths(text, upTo: most)
+        }
+        guard value >= least else { throw field.mismatch(expected: expected) }
+        return Value(value)
+      },
+      write: { Units.decimalText(UInt64($0), scale: 3) },
+      schema: ["type": "number", "minimum": .number(Int(least / 1_000)), "maximum": .number(Int(most / 1_000))])
+  }
+}
+
+extension Format<Int64> {
+  /// The error of a clock's rate, or the assumed maximum of it, in parts per million.
+  package static let clockError = parts(decimals: 4, 0...500_000, "a percentage from 0% to 50%, such as 0.1%")
+}
+
+extension Format<UInt64> {
+  /// A rate in thousandths of an operation per second.
+  package static let rate = Format(
+    read: { field throws(ScenarioError) in try field.quantity("a rate such as 20/s", Units.rate) },
+    write: { Units.decimalText($0, scale: 3) + "/s" }, schema: ScenarioSchema.reference("rate"))
+
+  /// A bandwidth in bytes per second.
+  package static let bandwidth = Format(
+    read: { field throws(ScenarioError) in try field.quantity("a bandwidth such as 10MB/s", Units.bandwidth) },
+    write: Units.bandwidthText, schema: ScenarioSchema.reference("bandwidth"))
+}
+
+extension Format<Nanoseconds> {
+  package static let duration = Format(
+    read: { field throws(ScenarioError) in try field.duration() }, write: Units.text,
+    schema: ScenarioSchema.reference("duration"))
+
+  package static let positiveDuration = Format(
+    read: { field throws(ScenarioError) in try field.positiveDuration() }, write: Units.text,
+    schema: ScenarioSchema.reference("duration"))
+
+  package static func duration(_ bounds: ClosedRange<Nanoseconds>) -> Format {
+    positiveDuration.checked { time, field throws(ScenarioError) in
+      guard !bounds.contains(time) else { return }
+      throw field.mismatch(
+        expected: "a time from \(Units.text(bounds.lowerBound)) to \(Units.text(bounds.upperBound))")
+    }
+  }
+}
+
+extension Format<Range<Nanoseconds>> {
+  /// A range such as `150ms..300ms` whose lower bound is above 0.
+  package static let range = Format(
+    read: { field throws(ScenarioError) in
+      let (low, high) = try field.durationRange()
+      guard low > .zero else { throw field.mismatch(expected: "a range that begins above 0") }
+      return low..<high
+    },
+    write: { "\(Units.text($0.lowerBound))..\(Units.text($0.upperBound))" },
+    schema: ScenarioSchema.reference("range"))
+}
+
+extension Format<Distribution> {
+  package static let distribution = Format(
+    read: { field throws(ScenarioError) in try field.distribution() }, write: Spelling.distribution,
+    schema: ScenarioSchema.reference("distribution"))
+}
+
+extension Format<Ratio> {
+  package static let percentage = Format(
+    read: { field throws(ScenarioError) in try field.percentage() }, write: Units.text,
+    schema: ScenarioSchema.reference("percentage"))
+}
+
+extension Format<Bool> {
+  package static let flag = Format(
+    read: { field throws(ScenarioError) in try field.flag() }, write: { "\($0)" }, schema: ["type": "boolean"])
+}
+
+extension Format where Value: CaseIterable & RawRepresentable<String> & Sendable {
+  package static var word: Format {
+    Format(
+      read: { field throws(ScenarioError) in try field.word(Value.self) }, write: { $0.rawValue },
+      schema: ["enum": .words(Value.allCases.map(\.rawValue))])
+  }
+}
+
+extension Format {
+  /// A list of at least one word.
+  ///
+  /// - Parameter what: completes "expected a list of".
+  package static func words<Word: CaseIterable & RawRepresentable<String> & Sendable>(_ what: String) -> Format
+  where Value == [Word] {
+    Format(
+      read: { field throws(ScenarioError) in
+        let words = try field.list("a list of \(what)").map { each throws(ScenarioError) in try each.word(Word.self)
+        }
+        guard !words.isEmpty else { throw field.mismatch(expected: "a list of \(what)") }
+        return words
+      },
+      write: { Spelling.list($0.map(\.rawValue)) }, schema: ["type": "array", "items": Format<Word>.word.schema])
+  }
+}
+
+extension Format where Value: Equatable & Sendable {
+  /// One of several values, each of which has a word.
+  package static func word(_ words: KeyValuePairs<String, Value>) -> Format {
+    let pairs = words.map { (word: $0.key, value: $0.value) }
+    return Format(
+      read: { field throws(ScenarioError) in
+        let word = try field.word(of: pairs.map(\.word))
+        guard let pair = pairs.first(where: { $0.word == word }) else { throw field.mismatch(expected: "a word") }
+        return pair.value
+      },
+      write: { value in pairs.first { $0.value == value }?.word ?? "" },
+      schema: ["enum": .words(pairs.map(\.word))])
+  }
+}
+
+extension Format {
+  /// The same format, extended by a word that stands for nil.
+  package func orNothing(_ word: String) -> Format<Value?> {
+    Format<Value?>(
+      read: { field throws(ScenarioError) in
+        if case .text(word, plain: true) = field.value.content { return nil }
+        return try self.read(field)
+      },
+      write: { $0.map(self.write) ?? word }, schema: ["anyOf": [schema, ["const": .text(word)]]])
+  }
+}
+
+extension Format<[String: String]> {
+  /// A map with any keys, and texts as values.
+  package static let texts = Format(
+    read: { field throws(ScenarioError) in
+      guard let entries = field.entries else { throw field.mismatch(expected: "a map such as {LOG_LEVEL: debug}") }
+      var texts: [String: String] = [:]
+      for (key, value) in entries { texts[key] = try value.text("a text") }
+      return texts
+    },
+    write: { texts in
+      Spelling.map(texts.sorted { $0.key < $1.key }.map { (Spelling.quoted($0.key), Spelling.quoted($0.value)) })
+    },
+    schema: ["type": "object", "additionalProperties": ["type": ["string", "number", "boolean"]]])
+}
+
+extension Format<String> {
+  package static let text = Format(
+    read: { field throws(ScenarioError) in try field.text("a text") }, write: Spelling.quoted,
+    schema: ["type": "string"])
+}

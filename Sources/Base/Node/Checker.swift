@@ -1,0 +1,73 @@
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+/// A violation of an invariant.
+public struct Violation: Hashable, Sendable {
+  /// The invariant's name, in kebab case.
+  public let invariant: StaticText
+  public let at: Instant
+  /// The process on which the violation was found.
+  public let process: Int
+  /// A sentence that says what was found and what was expected.
+  public let detail: String
+
+  /// The maximum number of violations that a checker records. Only the first ones are of interest.
+  package static let most = 100
+
+  public init(invariant: StaticText, at: Instant, process: Int, detail: String) {
+    self.invariant = invariant
+    self.at = at
+    self.process = process
+    self.detail = detail
+  }
+}
+
+/// A checker observes a simulation without influencing it. It sees the input, the effects and the new state of each
+/// step of each process, and derives everything else that it needs. It belongs to one simulation and is copied with it.
+public protocol Checker<Watched>: Sendable {
+  associatedtype Watched: Program
+
+  mutating func observe(
+    _ input: Input<Watched>, effects: borrowing Effects<Watched>, program: borrowing Watched, process: Int,
+    at now: Instant)
+
+  /// The process has crashed. Its memory and everything that was not durable are lost.
+  mutating func observeCrash(process: Int, at now: Instant)
+
+  /// The process's disk has silently lost data that it had reported as durable. Called before the process starts again
+  /// and finds out.
+  mutating func observeForgetting(process: Int)
+
+  /// Whether there is any violation. This is read after every event. If other modules use the checker, the property
+  /// should be inlinable, because a call from there would copy the checker each time.
+  var isViolated: Bool { get }
+
+  /// In the order in which they were found. The first one is the most important; a checker may stop after it.
+  var violations: [Violation] { get }
+
+  /// A hint that the process will probably take a step soon, like `Program.prefetch(for:)`.
+  func prefetch(process: Int)
+}
+
+extension Checker {
+  @inlinable
+  public func prefetch(process: Int) {}
+}
+
+/// For runs without a checker.
+public struct NoChecker<Watched: Program>: Checker {
+  @inlinable
+  public init() {}
+  @inlinable
+  public mutating func observe(
+    _ input: Input<Watched>, effects: borrowing Effects<Watched>, program: borrowing Watched, process: Int,
+    at now: Instant
+  ) {}
+  @inlinable
+  public mutating func observeCrash(process: Int, at now: Instant) {}
+  @inlinable
+  public mutating func observeForgetting(process: Int) {}
+  @inlinable
+  public var isViolated: Bool { false }
+  public var violations: [Violation] { [] }
+}

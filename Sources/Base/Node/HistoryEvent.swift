@@ -1,0 +1,48 @@
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+/// One event of a client history. Times are virtual and the same for all processes.
+@usableFromInline package struct HistoryEvent: Hashable, Sendable {
+  @usableFromInline package enum Kind: Hashable, Sendable {
+    case invoke
+    case outcome(OutcomeKind)
+  }
+
+  @usableFromInline package var operation: UInt64
+  @usableFromInline package var kind: Kind
+  @usableFromInline package var at: Instant
+  /// The index of the client process in the recording's processes.
+  @usableFromInline package var process: Int
+  @usableFromInline package var name: StaticText
+  /// The arguments of an invocation or the results of an outcome, in order.
+  @usableFromInline package var fields: [Field]
+
+  /// The error of an operation that was still open when the run ended.
+  package static let runEnded: StaticText = "run ended"
+
+  /// Whether the operation was still open when the run ended, which says nothing about the service.
+  package var isCutShort: Bool {
+    kind == .outcome(.info) && fields.contains { $0.value == .text(Self.runEnded.description) }
+  }
+
+  @usableFromInline package struct Field: Hashable, Sendable {
+    @usableFromInline package var name: StaticText
+    @usableFromInline package var value: Value
+
+    @usableFromInline package init(name: StaticText, value: Value) {
+      self.name = name
+      self.value = value
+    }
+  }
+
+  @usableFromInline package init(
+    operation: UInt64, kind: Kind, at: Instant, process: Int, name: StaticText, fields: [Field]
+  ) {
+    self.operation = operation
+    self.kind = kind
+    self.at = at
+    self.process = process
+    self.name = name
+    self.fields = fields
+  }
+}

@@ -1,0 +1,93 @@
+import FaultlinePrimitives
+
+/// A histogram of durations.
+public struct Histogram: Hashable, Sendable {
+  /// The upper bounds of the buckets in nanoseconds, ascending; +Inf is implied.
+  public static let bounds: [Int64] = [
+    500_000, 1_000_000, 2_500_000, 5_000_000, 10_000_000, 25_000_000, 50_000_000, 100_000_000, 250_000_000,
+    500_000_000, 1_000_000_000, 2_500_000_000, 5_000_000_000, 10_000_000_000, 30_000_000_000, 120_000_000_000,
+  ]
+
+  /// A value of the histogram, and the span of the work that took this long.
+  public struct Exemplar: Hashable, Sendable {
+    public let value: Nanoseconds
+    public let at: Instant
+    public let span: TraceContext
+
+    public init(_ value: Nanoseconds, at: Instant, span: TraceContext) {
+      (self.value, self.at, self.span) = (value, at, span)
+    }
+  }
+
+  /// The number of values in each bucket; the last bucket is for those above all bounds. Not cumulative.
+  public private(set) var counts = [Int64](repeating: 0, count: bounds.count + 1)
+  /// The same values in finer buckets, if they were asked for.
+  public private(set) var exponential: ExponentialBuckets?
+  /// In nanoseconds. It stops growing at 292 years.
+  public private(set) var sum: Int64 = 0
+  public private(set) var count: Int64 = 0
+  /// The largest value with a sampled span since the previous sample.
+  public var exemplar: Exemplar?
+
+  public init(isExponential: Bool = false) { exponential = isExponential ? ExponentialBuckets() : nil }
+
+  public static func bucket(of value: Nanoseconds) -> Int {
+    bounds.firstIndex { value.count <= $0 } ?? bounds.count
+  }
+
+  /// - Parameter value: not negative.
+  public mutating func observe(_ value: Nanoseconds) {
+    counts[Self.bucket(of: value)] += 1
+    exponential?.observe(Double(value.count) / 1e9)
+    sum += min(value.count, .max - sum)
+    count += 1
+  }
+}
+
+/// Buckets whose bounds are the powers of 2^(2^-scale). Bucket i holds the values in (base^i, base^(i+1)].
+///
+/// Source: OpenTelemetry, Metrics Data Model, "ExponentialHistogram".
+public struct ExponentialBuckets: Hashable, Sendable {
+  /// The default size in OpenTelemetry's SDK. If the values need more buckets, the scale is lowered.
+  public static let mostBuckets = 160
+
+  public private(set) var scale = 5
+  /// The index of the first bucket.
+  public private(set) var offset = 0
+  public private(set) var counts: [Int64] = []
+  public private(set) var zeros: Int64 = 0
+
+  mutating func observe(_ value: Double) {
+    guard value > 0 else { return zeros += 1 }
+    var index = index(of: value)
+    if counts.isEmpty { offset = index }
+    while max(index + 1, offset + counts.count) - min(index, offset) > Self.mostBuckets {
+      halve()
+      index >>= 1
+    }
+    if index < offset {
+      counts.insert(contentsOf: repeatElement(0, count: offset - index), at: 0)
+      offset = index
+    }
+    while offset + counts.count <= index { counts.append(0) }
+    counts[index - offset] += 1
+  }
+
+  /// Each squaring gives one more bit of the logarithm. The C library's logarithm may differ between machines. The scale
+  /// stays positive, because durations span fewer than 80 powers of two.
+  private func index(of value: Double) -> Int {
+    var (index, rest) = (Int(value.exponent), value.significand)
+    guard rest > 1 else { return index << scale - 1 }
+    for _ in 0..<scale {
+      (index, rest) = (index * 2, rest * rest)
+      if rest >= 2 { (index, rest) = (index + 1, rest / 2) }
+    }
+    return index
+  }
+
+  private mutating func halve() {
+    var merged = [Int64](repeating: 0, count: (offset + counts.count - 1) >> 1 - offset >> 1 + 1)
+    for (place, count) in counts.enumerated() { merged[(offset + place) >> 1 - offset >> 1] += count }
+    (scale, offset, counts) = (scale - 1, offset >> 1, merged)
+  }
+}

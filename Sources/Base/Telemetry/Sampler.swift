@@ -1,0 +1,139 @@
+import FaultlinePrimitives
+
+/// Decides whether a span is recorded, when it begins. Source: OpenTelemetry, Tracing SDK, "Built-in samplers".
+public indirect enum Sampler: Hashable, Sendable {
+  case alwaysOn
+  case alwaysOff
+  /// This share of traces. It depends on the trace ID alone, so that all processes decide alike.
+  case ratio(Ratio)
+  /// In each process at most so many thousandths of a span per second, with a burst of one second.
+  case rate(UInt64)
+  case parentBased(Branches)
+  /// Samplers for spans with these names, and one for all others.
+  case byName([Rule], others: Sampler)
+
+  /// The samplers for each kind of parent.
+  public struct Branches: Hashable, Sendable {
+    public var root: Sampler
+    public var remoteSampled = Sampler.alwaysOn
+    public var remoteNotSampled = Sampler.alwaysOff
+    public var localSampled = Sampler.alwaysOn
+    public var localNotSampled = Sampler.alwaysOff
+
+    public init(root: Sampler = .alwaysOn) { self.root = root }
+  }
+
+  public struct Rule: Hashable, Sendable {
+    public let name: String
+    public let sampler: Sampler
+
+    public init(_ name: String, _ sampler: Sampler) { (self.name, self.sampler) = (name, sampler) }
+  }
+
+  /// The state of one process's rate limits: for each, the time at which it allows a whole burst again.
+  public struct Limits: Sendable {
+    fileprivate var fullAt: [UInt64: Instant] = [:]
+
+    public init() {}
+  }
+
+  /// Whether every span that has a parent is sampled exactly if the parent is.
+  public var followsParent: Bool {
+    switch self {
+    case .alwaysOn, .alwaysOff, .ratio: true
+    case .parentBased(let branches): branches == Branches(root: branches.root)
+    case .rate, .byName: false
+    }
+  }
+
+  public func samples(
+    _ name: StaticText, of trace: TraceID, parent: (isSampled: Bool, isRemote: Bool)?, at now: Instant,
+    _ limits: inout Limits
+  ) -> Bool {
+    // `path` identifies the branch that was taken, so that each has a limit of its own.
+    var (sampler, path) = (self, UInt64(1))
+    while true {
+      let branch: Int
+      switch sampler {
+      case .alwaysOn: return true
+      case .alwaysOff: return false
+      case .ratio(let ratio): return ratio.includes(trace.low)
+      case .rate(let rate):
+        let cost = Nanoseconds(Int64(1_000_000_000_000 / rate))
+        let fullAt = max(limits.fullAt[path] ?? now, now) + cost
+        guard fullAt - now <= max(cost, .seconds(1)) else { return false }
+        limits.fullAt[path] = fullAt
+        return true
+      case .parentBased(let branches):
+        (branch, sampler) =
+          switch parent {
+          case nil: (0, branches.root)
+          case (true, true)?: (1, branches.remoteSampled)
+          case (false, true)?: (2, branches.remoteNotSampled)
+          case (true, false)?: (3, branches.localSampled)
+          case (false, false)?: (4, branches.localNotSampled)
+          }
+      case .byName(let rules, let others):
+        branch = rules.firstIndex { $0.name.utf8.elementsEqual(name.bytes) } ?? rules.count
+        sampler = branch < rules.count ? rules[branch].sampler : others
+      }
+      path = path &* 1_000_003 &+ UInt64(branch)
+    }
+  }
+}
+
+extension Ratio {
+  /// Whether a uniformly random word is in the lowest part of this size.
+  public func includes(_ word: UInt64) -> Bool { word.multipliedFullWidth(by: denominator).high < numerator }
+}
+
+/// Decides which of the recorded traces are kept, when the run has ended.
+public struct TailSampler: Hashable, Sendable {
+  public var keepsErrors = true
+  public var keepsViolations = true
+  /// The share of the longest traces, among those that begin with the same type of span.
+  public var slowest = Ratio(1, 100)
+  /// The share of all other traces.
+  public var ratio = Ratio(1, 100)
+
+  public init() {}
+
+  /// Removes whole traces, and the exemplars that point at them.
+  public func apply(to traces: inout Traces, _ metrics: inout SampledMetrics) {
+    let kept = kept(of: traces)
+    traces.spans.removeAll { !kept.contains($0.context.trace) }
+    for series in metrics.series.indices {
+      for sample in metrics.series[series].histograms.indices {
+        guard let trace = metrics.series[series].histograms[sample].exemplar?.span.trace else { continue }
+        if !kept.contains(trace) { metrics.series[series].histograms[sample].exemplar = nil }
+      }
+    }
+  }
+
+  private func kept(of traces: Traces) -> Set<TraceID> {
+    var kept: Set<TraceID> = []
+    var violations: Set<UInt64> = []
+    var roots = SpanType.allCases.map { _ in [Span]() }
+    for span in traces.spans {
+      let trace = span.context.trace
+      if span.key.type == .violation {
+        guard keepsViolations else { continue }
+        violations.insert(span.context.span)
+        kept.insert(trace)
+      }
+      // `Sampler.ratio` uses the other half of the ID, so that both decisions are independent.
+      if keepsErrors && span.status.failure != nil || ratio.includes(trace.high) { kept.insert(trace) }
+      if span.parent == 0 { roots[Int(span.key.type.rawValue)].append(span) }
+    }
+    for entry in traces.notes where violations.contains(entry.span) {
+      if case .link(let other) = entry.note { kept.insert(other.trace) }
+    }
+    for spans in roots {
+      let count = (Double(spans.count) * Double(slowest.numerator) / Double(slowest.denominator)).rounded(.up)
+      for span in spans.sorted(by: { $0.end - $0.start > $1.end - $1.start }).prefix(Int(count)) {
+        kept.insert(span.context.trace)
+      }
+    }
+    return kept
+  }
+}

@@ -1,3 +1,0 @@
-import FaultlineCommand
-
-await FaultlineTool.main()

@@ -1,0 +1,113 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
+
+extension ExpectationEvaluator {
+  /// The group owes reads and writes after the last heal. Real programs also owe them for each server and key.
+  func recovers(within bound: Nanoseconds, _ kinds: Scenario.Operations) -> Finding {
+    guard let heal = clients.recoveryStart else {
+      return Self.recovers(.inconclusive, "a fault was still active when the run ended")
+    }
+    let whole = groupRecovers(within: bound, kinds, after: heal)
+    guard let audit = ServiceAudit(clients) else { return whole }
+    let finding = partsRecover(audit, within: bound, kinds, after: heal, whole)
+    guard finding.outcome == .violated, let reason = audit.notServing else { return finding }
+    return Self.recovers(.inconclusive, "not judged: \(reason)")
+  }
+
+  private static func recovers(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+    Finding(name: "recovers", outcome: outcome, detail: detail)
+  }
+
+  private func groupRecovers(within bound: Nanoseconds, _ kinds: Scenario.Operations, after heal: Instant)
+    -> Finding
+  {
+    let waits = clients.recovery(of: kinds)
+    let noOperation = "no operation" + (kinds == .all ? "" : " (\(kinds.rawValue))")
+    func subject(_ name: StaticText) -> String { waits.contains(where: \.wait.isOver) ? "no \(name)" : noOperation }
+    if let (name, wait) = waits.filter({ $0.wait.least > bound }).max(by: { $0.wait.time < $1.wait.time }) {
+      let detail =
+        wait.isOver
+        ? "\(words(wait, after: heal)), expected within \(text(bound))"
+        : "\(subject(name)) succeeded in the \(words(wait, after: heal))" + lastError(of: wait)
+      guard let stall else { return Self.recovers(.violated, detail) }
+      return Self.recovers(stall.isExcused ? .inconclusive : .violated, "\(detail): \(stall.sentence)")
+    }
+    if let (name, wait) = waits.first(where: { !$0.wait.isOver }) {
+      return Self.recovers(
+        .inconclusive,
+        "not judged: \(subject(name)) succeeded, but clients tried for only \(words(wait, after: heal))"
+      )
+    }
+    if let wait = waits.map(\.wait).first(where: { $0.most > bound }) {
+      return Self.recovers(
+        .inconclusive,
+        "not judged: it took between \(text(wait.least)) and \(text(wait.most)) after \(healed), and clients asked too "
+          + "rarely to tell whether that was within \(text(bound))")
+    }
+    guard let slowest = waits.map(\.wait).max(by: { $0.time < $1.time }) else {
+      return Self.recovers(.inconclusive, "\(noOperation) that needs the group was invoked after \(healed)")
+    }
+    return Self.recovers(.held, "\(words(slowest, after: heal)), within \(text(bound))")
+  }
+
+  private func partsRecover(
+    _ audit: ServiceAudit, within bound: Nanoseconds, _ kinds: Scenario.Operations, after heal: Instant,
+    _ whole: Finding
+  ) -> Finding {
+    guard whole.outcome != .violated else { return whole }
+    let owed = audit.owed(kinds, after: heal)
+    let late = audit.late(owed, beyond: bound)
+    if let part = late.first, let wait = part.wait {
+      let others = late.count { $0.isServer == part.isServer } - 1
+      let more = others > 0 ? " (and \(others) more like it)" : ""
+      let detail =
+        wait.isOver
+        ? "the first operation \(part.words)\(more) succeeded \(words(wait, after: heal)), expected within \(text(bound))"
+        : "no operation \(part.words)\(more) succeeded in the \(words(wait, after: heal))"
+      return Self.recovers(.violated, detail + lastError(of: wait))
+    }
+    if let lapse = audit.lapses(kinds).first(where: { $0.hasServed && $0.length > bound }) {
+      return Self.recovers(.violated, lapse.sentence)
+    }
+    guard whole.outcome == .held else { return whole }
+    for part in owed where part.isServer {
+      guard let wait = part.wait, wait.isOver, wait.failures > 0, wait.most > bound else { continue }
+      return Self.recovers(
+        .inconclusive,
+        "not judged: operations \(part.words) succeeded again between \(text(wait.least)) and \(text(wait.most)) after "
+          + "\(healed), and clients asked too rarely to tell whether that was within \(text(bound))")
+    }
+    let open = owed.filter { $0.wait?.isOver != true }
+    // With many keys, it is normal that some are not asked again, or fail once while a server starts.
+    if let part = open.first(where: { $0.isServer || $0.wait?.failures ?? 0 >= ServiceAudit.fewFailures }) {
+      let detail =
+        part.wait.map { "succeeded, but clients tried for only \(words($0, after: heal))" + lastError(of: $0) }
+        ?? "was invoked after \(healed)"
+      return Self.recovers(.inconclusive, "not judged: no operation \(part.words) \(detail)")
+    }
+    guard !open.isEmpty else { return whole }
+    return Self.recovers(.held, whole.detail + "; not judged: some keys, which clients did not ask often enough")
+  }
+
+  /// `2.10 s after the last heal`
+  private func words(_ wait: ClientMeasures.Wait, after heal: Instant) -> String {
+    guard wait.since == heal else {
+      return "\(text(wait.time)) after the first request, which came \(text(wait.since - heal)) after \(healed)"
+    }
+    let precision = wait.least < wait.time ? " (at least \(text(wait.least)) at this rate of operations)" : ""
+    return "\(text(wait.time)) after \(healed)\(precision)"
+  }
+
+  private func lastError(of wait: ClientMeasures.Wait) -> String {
+    guard clients.scenario.cluster.program.kind.usesRealProcesses, let error = wait.lastError else { return "" }
+    return "; the last error was: \(error)"
+  }
+
+  private var healed: String {
+    guard let core else { return clients.hadFaults ? "the last heal" : "the start (no fault was injected)" }
+    let names = core.map { clients.recording.processes[$0] }
+    return core.count <= 8 ? "the core, \(names.listed), healed" : "a core of \(core.count) nodes healed"
+  }
+}

@@ -1,0 +1,344 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Evaluates a scenario's expectations for a finished run.
+struct ExpectationEvaluator {
+  let clients: ClientMeasures
+  /// nil if the program repairs no faults.
+  let healing: HealingReport?
+  let violations: [Violation]
+  /// Whether a limit of Faultline has kept a process from going on.
+  let hasMetLimit: Bool
+  let figures: [Figures]
+  /// The items that had to spread to all nodes, and those of them that `liveNodes` must have received.
+  let spreads: [Spread]
+  let owed: [Spread]
+  let words: SpreadWords
+  /// The nodes that must have received them: those that are up at the end, and in the healed core if there is one.
+  let liveNodes: [Int]
+  /// The nodes that were healed while the others stayed as they were; nil if all nodes heal.
+  let core: [Int]?
+  /// Why the cluster made no progress; set only if the clients' recovery took too long.
+  let stall: Stall?
+  let marks: [MarkCount]
+  /// Empty if no expectation needs it.
+  let history: History
+  /// nil if the scenario does not expect linearizability.
+  let linearizability: Linearizability.Verdict?
+
+  func findings() -> [Finding] { clients.scenario.expectations.map(finding) }
+
+  /// The findings for a run that stopped early. Only safety can be evaluated; all other expectations are listed as
+  /// inconclusive.
+  func findings(stoppedAt end: Instant) -> [Finding] {
+    clients.scenario.expectations.map { expectation in
+      if case .safety = expectation, !hasMetLimit || !violations.isEmpty { return safety }
+      return Finding(
+        name: expectation.name, outcome: .inconclusive, detail: "not judged: the run ended at \(text(end - .zero))")
+    }
+  }
+
+  private func finding(_ expectation: Scenario.Expectation) -> Finding {
+    switch expectation {
+    case .safety: safety
+    case .linearizable: linearizable
+    case .readYourWrites: session(.readYourWrites)
+    case .monotonicReads: session(.monotonicReads)
+    case .monotonicWrites: session(.monotonicWrites)
+    case .committedReads: session(.committedReads)
+    case .recovers(let bound, let operations): recovers(within: bound, operations)
+    case .converges(let bound): converges(within: bound)
+    case .heals(let kinds, let bound): heals(kinds, within: bound)
+    case .measure(let bound): measure(bound)
+    case .sometimes(let awaited): sometimes(awaited)
+    }
+  }
+
+  /// A single run only reports how many of the events it has met. The expectation is evaluated over many runs
+  /// (`Sometimes`).
+  private func sometimes(_ awaited: [Scenario.Mark]) -> Finding {
+    let met = awaited.count { mark in marks.contains { $0.name == mark.name && $0.count > 0 } }
+    return Finding(
+      name: "sometimes", outcome: .held,
+      detail:
+        "\(met) of \(awaited.count) events happened in this run; a verdict needs at least "
+        + "\(HumanFormat.count(UInt64(Sometimes.enough))) seeds"
+    )
+  }
+
+  private var safety: Finding {
+    guard let first = violations.first else {
+      return Finding(name: "safety", outcome: .held, detail: "no invariant was broken")
+    }
+    return Finding(name: "safety", outcome: .violated, detail: "\(first.invariant) was broken")
+  }
+
+  private var linearizable: Finding {
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+      Finding(name: "linearizable", outcome: outcome, detail: detail)
+    }
+    switch linearizability {
+    case .linearizable?:
+      let left = history.operations.count {
+        $0.function == .read && $0.outcome == .ok && $0.promise != .linearizable
+      }
+      guard Linearizability.canFail(history) else {
+        return found(
+          .inconclusive,
+          !Linearizability.isWritten(history)
+            ? "not checked: nothing was written, and every read of an empty store returns the same"
+            : left > 0
+              ? "not checked: all \(HumanFormat.count(UInt64(left), "read")) used a mode that does not promise "
+                + "current values, such as `stale`"
+              : "not checked: no read succeeded, and writes alone are always linearizable")
+      }
+      if let unread = unreadFault { return found(.inconclusive, unread) }
+      let but =
+        left > 0 ? "; not checked: \(HumanFormat.count(UInt64(left), "read")) in weaker modes such as `stale`" : ""
+      return found(.held, "the history is linearizable\(but)")
+    case .violated(let explanation)?: return found(.violated, explanation.sentence)
+    case .unexplained(let call)?: return found(.violated, call.unexplained)
+    case .inconclusive?, nil: return found(.inconclusive, "the linearizability check used up its budget")
+    }
+  }
+
+  /// The kinds of faults that can lose what a node has stored.
+  private static let losingFaults = ["crash", "power", "wipe", "restart", "rolling_restart", "damage"]
+
+  /// Says so if the history could not show what the last fault of these kinds has lost; nil if it could.
+  private var unreadFault: String? {
+    let nodes = clients.scenario.cluster.nodes.count
+    let losses = clients.recording.faults.flatMap(\.occurrences).filter { occurrence in
+      Self.losingFaults.contains(occurrence.action?.kind ?? "") && occurrence.hosts.contains { $0.index < nodes }
+    }
+    guard let last = losses.max(by: { ($0.until ?? .never, $0.from) < ($1.until ?? .never, $1.from) }),
+      let kind = last.action?.kind, let begin = losses.map(\.from).max()?.nanoseconds
+    else { return nil }
+    let written = Set(
+      history.operations.lazy.filter { $0.function != .read && $0.outcome == .ok && $0.call < begin }.map(\.key))
+    let reads = history.operations.filter {
+      $0.call >= begin && written.contains($0.key) && $0.promise == .linearizable
+        && [.read, .cas].contains($0.function)
+    }
+    let back = (last.until ?? .never).nanoseconds
+    // Simulated nodes have invariants for their disks. What a real one has lost no longer shows once it is overwritten.
+    let isReal = clients.scenario.cluster.program.kind.usesRealProcesses
+    let overwrites = history.operations.filter {
+      isReal && $0.call >= back && $0.outcome == .ok && [.write, .delete].contains($0.function)
+    }
+    let overwrittenAt = Dictionary(overwrites.map { ($0.key, $0.end) }, uniquingKeysWith: min)
+    let answered = reads.filter {
+      ($0.outcome == .ok || $0.outcome == .mismatch) && $0.call < overwrittenAt[$0.key] ?? .max
+    }
+    // What a node has lost shows once it is back. Before that, the other nodes have to answer for all keys.
+    let isReadAfterwards = answered.contains { $0.call >= back }
+    let askedMeanwhile = reads.filter { $0.call < back }.map(\.key)
+    let isReadMeanwhile = !answered.isEmpty && Set(answered.map(\.key)).isSuperset(of: askedMeanwhile)
+    guard !written.isEmpty, !isReadAfterwards, !isReadMeanwhile else { return nil }
+    return "the fault “\(kind)” at \(HumanFormat.moment(last.from.nanoseconds)) was not judged: it can lose data, "
+      + "and what was written before it was not read after it"
+  }
+
+  private func session(_ guarantee: SessionGuarantee) -> Finding {
+    let name = guarantee.rawValue.map { $0 == "-" ? "_" : $0 }
+    switch guarantee.check(history) {
+    case .held: return Finding(name: String(name), outcome: .held, detail: "every client could rely on it")
+    case .violated(let sentence): return Finding(name: String(name), outcome: .violated, detail: sentence)
+    case .unchecked:
+      let reads = history.operations.filter { $0.function == .read && $0.outcome == .ok }
+      let reason =
+        reads.isEmpty
+        ? "no read succeeded"
+        : reads.allSatisfy { $0.promise == .stale }
+          ? "all reads were stale reads, which this guarantee does not cover"
+          : guarantee == .committedReads
+            && history.operations.contains { $0.function == .append || $0.function == .add }
+            ? "this guarantee is about single values, and the workload writes lists or sets"
+            : reads.contains { $0.index > 0 } ? guarantee.need : "no answer has a log index"
+      return Finding(name: String(name), outcome: .inconclusive, detail: "not checked: \(reason)")
+    }
+  }
+
+  func text(_ duration: Nanoseconds) -> String { HumanFormat.duration(duration.count) }
+
+  private func converges(within bound: Nanoseconds) -> Finding {
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+      Finding(name: "converges", outcome: outcome, detail: detail)
+    }
+    guard let heal = clients.lastHeal else {
+      return found(.inconclusive, "a fault was still active when the run ended")
+    }
+    guard heal < clients.end else { return found(.inconclusive, "not judged: the last fault ended with the run") }
+    guard !liveNodes.isEmpty else { return found(.inconclusive, "not judged: no node was up when the run ended") }
+    guard !spreads.isEmpty else {
+      return words.nothing.map { found(.held, $0) } ?? found(.inconclusive, "there was no \(words.item) to spread")
+    }
+    if let lost = figures.first(where: { $0.measure == words.lost })?.value(.max), lost > 0 {
+      let gone = "lost: no node has \(lost == 1 ? "it" : "them") any more"
+      return found(
+        .violated,
+        "\(HumanFormat.count(UInt64(lost), "acknowledged \(words.item)")) \(lost == 1 ? "is" : "are") \(gone)")
+    }
+    var slowest = Nanoseconds.zero
+    var undecided = 0
+    for spread in owed {
+      let from = max(heal, spread.begunAt)
+      for node in liveNodes {
+        let reached = spread.knownAt[node]
+        let time = (reached ?? clients.end) - from
+        if time > bound {
+          if spread.isAcknowledged, spread.knownAt.allSatisfy({ $0 == nil }) {
+            let what = words.name(spread, clients.recording.processes)
+            return found(
+              .violated,
+              "no node has \(what), which was acknowledged \(text(clients.end - spread.begunAt)) before the end")
+          }
+          let what = reached == nil ? "needed more than" : "needed"
+          let name = clients.recording.processes[node]
+          return found(
+            .violated,
+            "\(name) \(what) \(text(time)) to learn \(words.name(spread, clients.recording.processes)), "
+              + "expected within \(text(bound))")
+        }
+        if reached == nil { undecided += 1 } else { slowest = max(slowest, time) }
+      }
+    }
+    guard undecided == 0 else {
+      return found(.inconclusive, "the run ended while some \(words.item)s were still spreading")
+    }
+    return found(.held, "every live node knew \(words.everything) within \(text(slowest))")
+  }
+
+  private func heals(_ kinds: [String], within bound: Nanoseconds) -> Finding {
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+      Finding(name: "heals", outcome: outcome, detail: detail)
+    }
+    let injections = healing?.injections.filter { kinds.contains($0.kind) && $0.isEvaluated } ?? []
+    // Each kind needs a fault of its own that could be evaluated. The recovery of another kind proves nothing about it.
+    for kind in kinds where !injections.contains(where: { $0.kind == kind }) {
+      return found(.inconclusive, "there were too few requests for the nodes that '\(kind)' affected")
+    }
+    var slowest = Nanoseconds.zero
+    for injection in injections {
+      let whom = injection.hosts.prefix(4).map { clients.recording.processes[$0.index] }.listed
+      let what = "the \(injection.kind) of \(whom)\(injection.hosts.count > 4 ? " and others" : "")"
+      guard let time = injection.restored else {
+        return found(
+          .violated, "\(what) was not healed in the \(text(injection.until - injection.from)) that it lasted")
+      }
+      guard time <= bound else {
+        return found(.violated, "\(what) was healed after \(text(time)), expected within \(text(bound))")
+      }
+      slowest = max(slowest, time)
+    }
+    return found(.held, "everything was served again after at most \(text(slowest)), within \(text(bound))")
+  }
+
+  private func measure(_ bound: Scenario.MeasureBound) -> Finding {
+    let name = bound.measure.name + bound.operations.words
+    let limit = bound.bound.number
+    let figures = bound.operations == .all ? figures : clients.clientFigures(of: bound.operations)
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
+      Finding(name: name, outcome: outcome, detail: detail)
+    }
+    let observed = figures.first { $0.measure == bound.measure }
+    let isKept = observed?.range(bound.statistic).map { $0.upperBound <= limit } ?? true
+    if bound.measure == .unavailability, bound.direction == .atMost, isKept, let pause = unobserved(beyond: bound) {
+      return found(
+        .inconclusive,
+        "not judged: clients paused for \(text(pause)) during a fault, expected at most \(bound.text(limit))")
+    }
+    guard let observed, let range = observed.range(bound.statistic) else {
+      // The service was used and had no outage of at least `shortestOutage`, so a limit of at least that length was
+      // kept.
+      let shortest = ClientMeasures.shortestOutage
+      if bound.measure == .unavailability, bound.direction == .atMost, limit >= Double(shortest.count),
+        figures.contains(where: { $0.measure == .availability && $0.count > 0 })
+      {
+        let seen =
+          observed?.resolution.map { "no outage was seen, and clients paused for up to \(bound.text($0))" }
+          ?? "always below \(text(shortest))"
+        return found(.held, "\(seen), expected at most \(bound.text(limit))")
+      }
+      return found(.inconclusive, "nothing was observed")
+    }
+    let (least, greatest) = (range.lowerBound, range.upperBound)
+    let isMost = bound.direction == .atMost
+    var outcome: Finding.Outcome =
+      if isMost ? greatest <= limit : least >= limit { .held } else if isMost ? least > limit : greatest < limit {
+        .violated
+      } else { .inconclusive }
+    let statistic = bound.measure.unit == .duration ? "\(bound.statistic.rawValue) " : ""
+    let shown = observed.unfinished.isEmpty ? greatest : least
+    let value = HumanFormat.figure(shown, unit: bound.measure.unit.rawValue, besides: limit)
+    var so = ""
+    if !observed.unfinished.isEmpty, least < greatest {
+      let left = HumanFormat.count(UInt64(observed.unfinished.count))
+      so = " or more (\(left) of \(observed.count + observed.unfinished.count) had not ended when the run did)"
+    } else if least < greatest {
+      so = " (at least \(bound.text(least)) at this rate of operations)"
+    }
+    if bound.measure == .unavailability, isMost, outcome == .held, hasOpenOutage(of: bound.operations) {
+      outcome = .inconclusive
+      so = " or more (the last outage had not ended when the clients stopped)"
+    }
+    return found(
+      outcome, "\(statistic)\(value)\(so), expected \(isMost ? "at most" : "at least") \(bound.text(limit))")
+  }
+
+  /// A pause of real clients in which an outage beyond the bound would have gone unnoticed; nil if there is none.
+  private func unobserved(beyond bound: Scenario.MeasureBound) -> Nanoseconds? {
+    guard clients.scenario.cluster.program.kind.usesRealProcesses else { return nil }
+    let pause = clients.longestUnobserved(
+      clients.operations.filter { bound.operations.contains($0.name.description) })
+    return Double(pause.count) > bound.bound.number ? pause : nil
+  }
+
+  private func hasOpenOutage(of kinds: Scenario.Operations) -> Bool {
+    clients.outages(of: clients.operations.filter { kinds.contains($0.name.description) }).contains(where: \.isOpen)
+  }
+}
+
+extension Scenario.Expectation {
+  /// The expectation's key in a scenario's `expect`.
+  fileprivate var name: String {
+    switch self {
+    case .safety: "safety"
+    case .linearizable: "linearizable"
+    case .readYourWrites: "read_your_writes"
+    case .monotonicReads: "monotonic_reads"
+    case .monotonicWrites: "monotonic_writes"
+    case .committedReads: "committed_reads"
+    case .recovers: "recovers"
+    case .converges: "converges"
+    case .heals: "heals"
+    case .measure(let bound): bound.measure.name
+    case .sometimes: "sometimes"
+    }
+  }
+}
+
+extension Scenario.Bound {
+  /// The limit in the measure's unit: a count, nanoseconds, or percent.
+  fileprivate var number: Double {
+    switch self {
+    case .count(let count): Double(count)
+    case .duration(let duration): Double(duration.count)
+    case .share(let share): 100 * share.double
+    }
+  }
+}
+
+extension Scenario.MeasureBound {
+  fileprivate func text(_ value: Double) -> String {
+    switch measure.unit {
+    case .count: HumanFormat.count(UInt64(value))
+    case .duration: HumanFormat.duration(Int64(value))
+    case .share: HumanFormat.percent(value)
+    }
+  }
+}

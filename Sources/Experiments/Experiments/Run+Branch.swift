@@ -1,0 +1,72 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+extension Run {
+  /// Explores other continuations of the run: at each moment, one for each seed.
+  ///
+  /// - Parameters:
+  ///   - moments: ascending; those after the end of the run are ignored.
+  ///   - fingerprint: that of the run's own failure, if it fails.
+  ///   - goesOn: called from time to time by several threads; returns false to end the search after the completed
+  ///     moments.
+  ///   - tell: called with each completed moment; an error ends the search.
+  /// - Throws: the error that `tell` threw.
+  package func branch(
+    at moments: [Instant], seeds: ClosedRange<UInt64>, like fingerprint: FailureFingerprint?, jobs: Int,
+    goesOn: @escaping @Sendable () -> Bool, tell: @escaping (BranchPoint) throws -> Void
+  ) throws {
+    let branching = Branching(
+      run: self, moments: moments.filter { $0 <= .zero + scenario.duration }, seeds: seeds,
+      fingerprint: fingerprint,
+      jobs: jobs, goesOn: goesOn, tell: tell)
+    try scenario.simulate(seed: seed, for: branching).get()
+  }
+
+  private struct Branching: SimulationVisitor {
+    let run: Run
+    let moments: [Instant]
+    let seeds: ClosedRange<UInt64>
+    let fingerprint: FailureFingerprint?
+    let jobs: Int
+    let goesOn: @Sendable () -> Bool
+    let tell: (BranchPoint) throws -> Void
+
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Result<Void, any Error>
+    where J.Watched == P {
+      for moment in moments {
+        guard simulation.run(until: moment, while: goesOn) == .reached, let point = futures(of: simulation) else {
+          break
+        }
+        do { try tell(point) } catch { return .failure(error) }
+      }
+      return .success(())
+    }
+
+    private func futures<P, J: ProgramChecker>(of simulation: Simulation<P, J>) -> BranchPoint?
+    where J.Watched == P {
+      var (runs, failures, same) = (0, 0, 0)
+      var next = seeds.lowerBound
+      while next <= seeds.upperBound {
+        guard goesOn() else { return nil }
+        let last = min(seeds.upperBound, next + UInt64(jobs) - 1)
+        let (run, trunk, goesOn) = (run, simulation, goesOn)
+        let results = concurrently(Array(next...last)) { seed -> (failed: Bool, FailureFingerprint?)? in
+          var branch = trunk.fork()
+          branch.reseed(seed)
+          return run.finish(&branch, while: goesOn).map { ($0.verdict == .violation, $0.fingerprint) }
+        }.compactMap(\.self)
+        // If a run was interrupted, the counts for this moment would be incomplete.
+        guard results.count == Int(last - next) + 1 else { return nil }
+        runs += results.count
+        failures += results.count { $0.failed }
+        same += results.count { $0.failed && $0.1 == fingerprint }
+        if last == .max { break }
+        next = last + 1
+      }
+      return BranchPoint(
+        at: simulation.now, events: simulation.events, runs: runs, failures: failures, sameFailures: same)
+    }
+  }
+}

@@ -1,0 +1,128 @@
+import FaultlineHistories
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
+
+extension Scenario {
+  /// Whole seconds, for 300 samples of five nodes. Larger clusters have fewer, so that their files stay small enough.
+  package var usualSamplingInterval: Nanoseconds {
+    let samples = Int64(max(10, 1_500 / max(5, cluster.nodes.count)))
+    return .seconds(max(1, (duration / samples).count / 1_000_000_000))
+  }
+}
+
+extension TelemetryPlan {
+  /// The telemetry that a scenario asks for.
+  package init(_ scenario: Scenario, spans: Bool = true, metrics: Bool = true) {
+    self.init(spans: spans, sampling: metrics ? scenario.telemetry.interval ?? scenario.usualSamplingInterval : nil)
+    settings = scenario.telemetry
+    guard spans else { return }
+    // A trace keeps its ID if the run is repeated with another sampler.
+    var digest = Digest()
+    digest.fold(bytes: Array(ScenarioWriter.yaml(scenario.changed { $0.telemetry = TelemetrySettings() }).utf8))
+    identity = digest.words.low
+  }
+}
+
+/// The spans and metrics that no process could report, because they need the faults or the verdict.
+extension RunResult {
+  private struct Failure {
+    let name: String
+    let detail: String
+    let at: Instant
+    let process: Int?
+    /// The numbers of the operations that show it.
+    var operations: [UInt64] = []
+  }
+
+  private static let mostLinks = 8
+
+  mutating func completeTelemetry(_ plan: TelemetryPlan, _ healing: HealingReport?) {
+    if plan.sampling != nil {
+      addFaults()
+      addViolationCounts()
+      if let healing { addDetectionTimes(healing) }
+    }
+    guard plan.spans, plan.settings.sampler != .alwaysOff else { return }
+    for (number, failure) in failures.enumerated() {
+      addSpan(failure, id: max(1, avalanche(digest.words.low &+ UInt64(number))))
+    }
+    plan.settings.tail?.apply(to: &recording.traces, &recording.metrics)
+  }
+
+  private var failures: [Failure] {
+    violations.map { Failure(name: "\($0.invariant)", detail: $0.detail, at: $0.at, process: $0.process) }
+      + findings.filter { $0.outcome == .violated && $0.name != "safety" }.map { finding in
+        guard finding.name == "linearizable", let explanation else {
+          return Failure(name: finding.name, detail: finding.detail, at: end, process: nil)
+        }
+        return Failure(
+          name: finding.name, detail: explanation.sentence,
+          at: explanation.culprit.end.map(Instant.init(nanoseconds:)) ?? end,
+          process: recording.processes.firstIndex(of: explanation.culprit.process),
+          operations: ([explanation.culprit] + explanation.proof).map(\.number))
+      }
+  }
+
+  private mutating func addSpan(_ failure: Failure, id: UInt64) {
+    let involved = recording.traces.spans.filter { span in
+      failure.operations.isEmpty
+        ? span.key.type != .violation && span.context.process == failure.process
+          && (span.start...span.end).contains(failure.at)
+        : span.key.type == .operation && failure.operations.contains(span.key.number)
+    }
+    let context = TraceContext(
+      trace: TraceID(high: digest.words.high, low: id), span: id, process: failure.process ?? 0)
+    var span = Span(SpanKey(.violation), context, parent: 0, start: failure.at)
+    span.status = .error("violated")
+    recording.traces.spans.append(span)
+    recording.traces.add(.exception(type: failure.name, message: failure.detail), to: context)
+    for other in involved.suffix(Self.mostLinks) { recording.traces.add(.link(other.context), to: context) }
+  }
+
+  // MARK: Metrics
+
+  private mutating func addFaults() {
+    let times = recording.metrics.times
+    for (name, faults) in Dictionary(grouping: recording.faults, by: \.name).sorted(by: { $0.key < $1.key }) {
+      var values = times.map { _ in Int64(0) }
+      for occurrence in faults.flatMap(\.occurrences) {
+        let first = times.indices.partitioningIndex { times[$0] >= occurrence.from }
+        let last = times.indices.partitioningIndex { times[$0] >= occurrence.until ?? end }
+        for place in first..<min(last + 1, times.count) { values[place] = 1 }
+      }
+      recording.metrics.series.append(.init(.faultActive, labels: [name], values: values))
+    }
+  }
+
+  private mutating func addViolationCounts() {
+    // One series exists in every run, so that a rule finds it.
+    let byName = failures.isEmpty ? ["none": []] : Dictionary(grouping: failures, by: \.name)
+    for (name, failures) in byName.sorted(by: { $0.key < $1.key }) {
+      let values = recording.metrics.times.map { time in Int64(failures.count { $0.at <= time }) }
+      recording.metrics.series.append(.init(.violations, labels: [name], values: values))
+    }
+  }
+
+  private mutating func addDetectionTimes(_ healing: HealingReport) {
+    var waiting = healing.injections.compactMap { each in each.diagnosed.map { (at: each.from + $0, after: $0) } }
+      .sorted { $0.at > $1.at }
+    var histogram = Histogram(isExponential: scenario.telemetry.histogramsAreExponential)
+    let histograms = recording.metrics.times.map { time in
+      while let next = waiting.last, next.at <= time { histogram.observe(waiting.removeLast().after) }
+      return histogram
+    }
+    recording.metrics.series.append(.init(.timeToDetect, histograms: histograms))
+  }
+}
+
+extension Scenario {
+  package func changed(_ change: (inout Scenario) -> Void) -> Scenario {
+    var scenario = self
+    change(&scenario)
+    return scenario
+  }
+}

@@ -1,0 +1,351 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorkloads
+import FaultlineWorld
+import Synchronization
+
+/// One run of a scenario, with its parameters.
+package struct Run: Sendable {
+  package let scenario: Scenario
+  package let seed: UInt64
+  package let telemetry: TelemetryPlan
+  /// The maximum number of events. A run that needs more is inconclusive.
+  package let budget: UInt64
+  /// Whether digests are computed. A run without them is faster, but cannot be compared with another.
+  package let digests: Bool
+  /// Whether the abstract states are collected, which makes a run several times slower.
+  package let coverage: Bool
+
+  /// Two billion events take hours of real time, so ordinary runs do not reach this limit.
+  package static let standardBudget: UInt64 = 2_000_000_000
+
+  /// The maximum number of events for which a page is drawn without being requested. For longer runs it takes seconds
+  /// and hundreds of megabytes.
+  package static let mostDrawnEvents: UInt64 = 1_500_000
+
+  package init(
+    _ scenario: Scenario, seed: UInt64? = nil, telemetry: TelemetryPlan? = nil, budget: UInt64 = Run.standardBudget,
+    digests: Bool = true, coverage: Bool = false
+  ) {
+    self.scenario = Self.prepared(scenario)
+    self.seed = seed ?? scenario.seed
+    self.telemetry = telemetry ?? TelemetryPlan(scenario)
+    self.budget = budget
+    self.digests = digests
+    self.coverage = coverage
+  }
+
+  /// The last workload with the weights of its keys, because a sweep runs one scenario with many seeds.
+  private static let lastWorkload = Mutex<AnyWorkload?>(nil)
+
+  private static func prepared(_ scenario: Scenario) -> Scenario {
+    guard let operations = scenario.workload?.operations else { return scenario }
+    let known = lastWorkload.withLock { $0 }
+    let prepared = known == operations ? known : AnyWorkload(operations.base.prepared)
+    lastWorkload.withLock { $0 = prepared }
+    return scenario.changed { if let prepared { $0.workload?.operations = prepared } }
+  }
+
+  /// How far a run has progressed.
+  package struct Progress: Sendable {
+    package let now: Instant
+    package let events: UInt64
+    /// The digest of everything up to now.
+    package let digest: Digest
+
+    init(_ checkpoint: Checkpoint) { (now, events, digest) = (checkpoint.at, checkpoint.events, checkpoint.digest) }
+  }
+
+  /// The caller stopped the run.
+  package struct Interrupted: Error { package init() {} }
+
+  /// - Parameters:
+  ///   - isDrawn: whether a page may be drawn. Real processes then record its trace in this pass, because they are slow
+  ///     and have side effects. Simulated programs are run again if the page is needed.
+  ///   - progress: called at least every `Tape.slice` events and at the end; returns false to stop the run.
+  ///   - log: receives the event log as it grows; nil if it is not needed.
+  ///   - output: receives the lines that real processes write, as they do.
+  /// - Throws: `Interrupted` if `progress` returned false.
+  package func perform(
+    isDrawn: Bool = false, progress: @escaping (Progress) -> Bool = { _ in true },
+    log: (([LogEntry]) -> Void)? = nil, output: (([ProcessOutput.Line]) -> Void)? = nil
+  ) throws(Interrupted) -> RunResult {
+    let traces = isDrawn && scenario.cluster.program.kind.usesRealProcesses
+    let recording: EventRecording = log == nil ? (traces ? .trace : .nothing) : (traces ? .logAndTrace : .log)
+    let performance = Performance(run: self, traces: traces, log: log, output: output, progress: progress)
+    guard
+      let result = scenario.simulate(
+        seed: seed, telemetry, digests: digests, eventRecording: recording, for: performance)
+    else { throw Interrupted() }
+    return result
+  }
+
+  /// Runs a simulation from its first event to its result. The outcome is nil if the caller stopped it.
+  private struct Performance: SimulationVisitor {
+    let run: Run
+    let traces: Bool
+    let log: (([LogEntry]) -> Void)?
+    let output: (([ProcessOutput.Line]) -> Void)?
+    let progress: (Progress) -> Bool
+
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> RunResult? where J.Watched == P {
+      let end = Instant.zero + run.scenario.duration
+      var tape = TapeRecorder()
+      var states = AbstractStates(nodes: run.scenario.cluster.nodes.count)
+      var passedLines = 0
+      while true {
+        let left = min(simulation.eventsBetweenLooks, run.budget - simulation.events)
+        let stop =
+          run.coverage
+          ? states.run(&simulation, until: end, budget: left) : J.run(&simulation, until: end, budget: left)
+        let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
+        if stop == .budget { tape.record(checkpoint) }
+        let lines = Array(simulation.output.lines[passedLines...])
+        passedLines += lines.count
+        if !lines.isEmpty { output?(lines) }
+        if let log {
+          let written = lines.map { LogEntry($0, of: simulation.plan.names[$0.process], in: simulation.events) }
+          log(simulation.takeLog() + written)
+        }
+        guard progress(Progress(checkpoint)) else { return nil }
+        let hasTrace = traces && simulation.events <= Run.mostDrawnEvents
+        if traces, !hasTrace { simulation.dropTrace() }
+        guard stop != .budget || simulation.events >= run.budget else { continue }
+        var result = run.result(simulation, stop, checkpoints: tape.checkpoints, states: states.hashes) {
+          progress(Progress(checkpoint))
+        }
+        if hasTrace { result?.recordedTrace = RecordedTrace(events: simulation.eventTrace()) }
+        return result
+      }
+    }
+  }
+
+  /// Runs a simulation from its current state to its end. Returns nil if `goesOn` stopped it.
+  package func finish<P, J: ProgramChecker>(
+    _ simulation: inout Simulation<P, J>, while goesOn: @escaping () -> Bool
+  ) -> RunResult? where J.Watched == P {
+    let left = budget - min(budget, simulation.events)
+    guard let stop = simulation.run(until: .zero + scenario.duration, budget: left, while: goesOn) else {
+      return nil
+    }
+    return result(simulation, stop, checkpoints: [], while: goesOn)
+  }
+
+  /// Judges what real processes have done.
+  ///
+  /// - Parameter more: findings about the real cluster itself.
+  package func judge<P, J: ProgramChecker>(_ recorded: RecordedSimulation<P, J>, adding more: [Finding])
+    -> RunResult?
+  {
+    var result = result(recorded.simulation, .reached, checkpoints: [], isRepeatable: false) { true }
+    result?.findings += more
+    return result
+  }
+
+  /// - Parameter goesOn: called from time to time; if it returns false, the result is nil.
+  private func result<P, J: ProgramChecker>(
+    _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint], states: [UInt64] = [],
+    isRepeatable: Bool = true, while goesOn: @escaping () -> Bool
+  ) -> RunResult? where J.Watched == P {
+    let recording = simulation.recording()
+    var checker = simulation.checker
+    checker.finish(at: simulation.now)
+    let processes = checker.processes
+    let isComplete = stop == .reached && processes?.limit == nil
+    let clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now)
+    let live = liveNodes(of: simulation)
+    let spreads = checker.spreads
+    let owed = spreads.filter { J.isOwed($0, to: live, core: simulation.healedCore) }
+    var figures =
+      checker.figures(live: live, recording.history, until: simulation.now)
+      + (scenario.operationWindow == nil ? [] : clients.clientFigures())
+    figures.append(Figures(.messagesSent, [Double(recording.messages.sent)]))
+    figures.append(Figures(.bytesSent, [Double(recording.messages.bytesSent)]))
+    if clients.hadFaults { figures.append(clients.agreement(on: owed, of: live)) }
+    let healing = checker.healing(in: scenario, recording, until: simulation.now)
+    figures += healing?.figures ?? []
+    let companion = simulation.companion as? any MeasuredCompanion
+    figures += companion?.figures(until: simulation.now) ?? []
+    let (history, anomalies) = scenario.judgeHistory(
+      of: recording, besides: processes?.watchingReads ?? [], until: simulation.now)
+    let violations = simulation.violations(besides: (checker.violations + anomalies).sorted { $0.at < $1.at })
+    var linearizability: Linearizability.Verdict?
+    if let budget = scenario.searchBudget, let model = scenario.workload?.operations.base.model {
+      linearizability = Linearizability(model, budget: budget).check(history)
+    }
+    let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
+    let own = checker.marks(programs, recording.history)
+    let marks = scenario.cluster.program.kind.marks(operations: scenario.operationWindow != nil).map {
+      MarkCount(name: $0.name, count: $0.count?(recording) ?? own[$0] ?? 0)
+    }
+    var stall: Stall?
+    // Real processes are run only once.
+    if isComplete, isRepeatable, processes == nil, let (bound, operations) = scenario.recovery,
+      let since = clients.missed(bound, of: operations)
+    {
+      guard case .read(let found) = self.stall(from: since, to: since + bound, while: goesOn) else { return nil }
+      stall = found
+    }
+    let evaluator = ExpectationEvaluator(
+      clients: clients, healing: healing, violations: violations, hasMetLimit: processes?.limit != nil,
+      figures: figures,
+      spreads: spreads, owed: owed, words: J.spreadWords,
+      liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, history: history,
+      linearizability: linearizability)
+    var explanation: LinearizabilityExplanation?
+    if case .violated(let found)? = linearizability { explanation = found }
+    let unread = Self.unfinishedFinalReads(of: simulation, recording)
+    let doubts = isComplete ? (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) + unread : []
+    let shortcomings =
+      processes?.limit.map { [$0] }
+      ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) }
+    var result = RunResult(
+      scenario: scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
+      events: simulation.events, recording: recording, violations: violations,
+      findings: (isComplete ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now)) + shortcomings,
+      explanation: explanation, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
+      states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
+      startedFiles: processes?.startedFiles,
+      checkpoints: checkpoints)
+    if let remark = companion?.remark, let first = result.findings.firstIndex(where: { $0.outcome != .held }) {
+      result.findings[first].detail += " (\(remark))"
+    }
+    result.completeTelemetry(telemetry, healing)
+    return result
+  }
+
+  /// A sentence if the run has ended before its final reads; otherwise none.
+  private static func unfinishedFinalReads<P, J>(of simulation: Simulation<P, J>, _ recording: Recording)
+    -> [String]
+  {
+    guard let times = simulation.plan.workload?.value.finalReads, !times.isEmpty else { return [] }
+    let open = recording.history.count { $0.operation >= RequestID.firstFinal && $0.isCutShort }
+    let missing = open + times.count { $0 > simulation.now }
+    return missing == 0 ? [] : ["the run ended before \(missing) of its \(times.count) final reads; make it longer"]
+  }
+
+  /// The nodes that must make progress: those that are up, and in the healed core if there is one.
+  private func liveNodes<P, J>(of simulation: Simulation<P, J>) -> [Int] {
+    let nodes = simulation.healedCore ?? Array(0..<scenario.cluster.nodes.count)
+    return nodes.filter { simulation.isUp($0) }
+  }
+
+  /// The tags of the process with the first violation, as they are when the run ends.
+  private func role<P, J>(ofFirstViolatorIn simulation: Simulation<P, J>) -> String {
+    guard let process = simulation.checker.violations.first?.process else { return "" }
+    let status = simulation.program(process).status
+    return simulation.plan.interface.tags.filter { status.has($0.bit) }.map(\.name.description).joined(
+      separator: " ")
+  }
+}
+
+extension Scenario {
+  /// The maximum number of search steps; nil if the scenario does not expect linearizability.
+  fileprivate var searchBudget: Int? {
+    for case .linearizable(let budget) in expectations { return budget }
+    return nil
+  }
+
+  /// nil if the scenario does not expect recovery.
+  var recovery: (bound: Nanoseconds, operations: Operations)? {
+    for case .recovers(let bound, let operations) in expectations { return (bound, operations) }
+    return nil
+  }
+
+  /// Returns the history, which is empty if nothing needs it, and the first answer that violates an invariant of the workload.
+  fileprivate func judgeHistory(of recording: Recording, besides reads: [HistoryEvent], until end: Instant) -> (
+    History, [Violation]
+  ) {
+    // A store has no invariant of its own.
+    guard let workload = workload?.operations.base, checksHistory || !(workload is Register) else {
+      return (History(), [])
+    }
+    let events = reads.isEmpty ? recording.history : (recording.history + reads).sorted { $0.at < $1.at }
+    do {
+      let history = try History(events, processes: recording.processes, workload.vocabulary)
+      guard let anomaly = workload.anomaly(in: history) else { return (history, []) }
+      let process = recording.processes.firstIndex(of: anomaly.call.server ?? anomaly.call.client) ?? 0
+      let time = min(end, Instant(nanoseconds: history.operations[anomaly.call.place].end))
+      return (
+        history, [Violation(invariant: anomaly.invariant, at: time, process: process, detail: anomaly.detail)]
+      )
+    } catch {
+      let event = events[error.place]
+      let violation = Violation(
+        invariant: "history-is-valid", at: event.at, process: event.process, detail: error.message)
+      return (History(), [violation])
+    }
+  }
+
+  private var checksHistory: Bool {
+    expectations.contains {
+      switch $0 {
+      case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
+      case .safety, .recovers, .converges, .heals, .measure, .sometimes: false
+      }
+    }
+  }
+}
+
+/// The trace of a run, if it was recorded while the run went. Watching changes no run, so all traces count as equal.
+package struct RecordedTrace: Hashable, Sendable {
+  package let events: EventTrace
+
+  package static func == (left: RecordedTrace, right: RecordedTrace) -> Bool { true }
+  package func hash(into hasher: inout Hasher) {}
+}
+
+/// The result of a run.
+package struct RunResult: Hashable, Sendable {
+  package let scenario: Scenario
+  package let seed: UInt64
+  package let digest: Digest
+  package let stop: StopReason
+  package let end: Instant
+  package let events: UInt64
+  package internal(set) var recording: Recording
+  /// The violations that the checker found.
+  package let violations: [Violation]
+  /// One for each expectation, followed by the limit that real processes have met, or by the doubts about their service. If
+  /// the run stopped early, all expectations except safety are inconclusive.
+  package var findings: [Finding]
+  /// Why the history is not linearizable; nil if it is, or if that was not checked.
+  package let explanation: LinearizabilityExplanation?
+  package let figures: [Figures]
+  /// The incidents that control loops reported; empty without control loops.
+  package let incidents: [RunSummary.Incident]
+  /// How often each rare event happened that the program can have, those of the program first.
+  package let marks: [MarkCount]
+  /// The abstract states that the run reached, ascending; empty unless they were requested.
+  package let states: [UInt64]
+  /// The tags of the process that first violated an invariant; empty if none did.
+  package let violatorRole: String
+  /// Why a repetition may differ; nil if it cannot.
+  package let notRepeatable: String?
+  /// The real paths that may name an executable file or a script of the run; nil without real processes.
+  package let startedFiles: Set<String>?
+  /// Intermediate states of the run, for comparison with a replay.
+  package let checkpoints: [Checkpoint]
+  package internal(set) var recordedTrace: RecordedTrace?
+
+  package var verdict: Verdict {
+    if !violations.isEmpty || stop == .stall || findings.contains(where: { $0.outcome == .violated }) {
+      return .violation
+    }
+    if stop == .budget || findings.contains(where: { $0.outcome == .inconclusive }) || isVacuous {
+      return .inconclusive
+    }
+    return .pass
+  }
+
+  /// Whether the run proves nothing: a timed fault had no effect or was limited by the disk budget, a fixed choice was
+  /// never needed, or no operation of the workload succeeded.
+  package var isVacuous: Bool {
+    if recording.faults.contains(where: \.provesNothing) || !recording.unmadeChoices.isEmpty { return true }
+    let finished = recording.history.contains { $0.kind == .outcome(.ok) }
+    return recording.history.isEmpty ? scenario.operationWindow != nil : !finished
+  }
+}

@@ -1,0 +1,67 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+
+extension RunResult {
+  /// - Parameters:
+  ///   - version: the version of the program.
+  ///   - wall: how long the run took in real time.
+  ///   - replay: the command that repeats the run.
+  package func summary(version: String = "", wall: Nanoseconds = .zero, replay: String = "") -> RunSummary {
+    var summary = RunSummary(seed: seed, verdict: verdict)
+    summary.scenario = scenario.name
+    summary.description = scenario.description
+    summary.version = version
+    summary.digest = digest.hexadecimal
+    summary.virtualNS = end.nanoseconds
+    summary.wallNS = wall.count
+    summary.events = events
+    summary.messages = .init(recording.messages)
+    summary.operations = .init(recording.history)
+    summary.expectations = findings + shortcomings
+    summary.violations = violations.map {
+      .init(
+        invariant: "\($0.invariant)", atNS: $0.at.nanoseconds, node: recording.processes[$0.process],
+        detail: $0.detail)
+    }
+    if stop == .stall {
+      summary.violations.append(
+        .init(
+          invariant: "stall", atNS: end.nanoseconds, node: nil,
+          detail: "more events happened at one moment of virtual time than are allowed"))
+    }
+    summary.faults = recording.faults
+    summary.incidents = incidents
+    summary.measures = figures.filter { $0.count > 0 }.map { figures in
+      var measure = Measure(
+        name: figures.measure.name, unit: figures.measure.unit.rawValue, count: UInt64(figures.count),
+        values: Statistic.allCases.map { $0.value(of: figures.values) })
+      // An error below a tenth of the figure would only distract.
+      measure.resolution = figures.resolution.flatMap { $0 * 10 >= measure[.max] ? $0 : nil }
+      return measure
+    }
+    summary.marks = marks.filter { $0.count > 0 }
+    if scenario.operationWindow != nil {
+      summary.service = ServiceSlice.over(recording, duration: scenario.duration)
+    }
+    summary.notRepeatable = notRepeatable
+    summary.replay = replay
+    return summary
+  }
+
+  /// What makes the run inconclusive although no expectation of the scenario names it.
+  private var shortcomings: [Finding] {
+    let choices = ScenarioWriter.choices(scenario)
+    var found = recording.unmadeChoices.map {
+      Finding(name: "choices", outcome: .inconclusive, detail: "the pinned choice \(choices[$0]) was never made")
+    }
+    if stop == .budget {
+      found.append(
+        Finding(
+          name: "event_budget", outcome: .inconclusive,
+          detail: "the run was stopped at its limit of \(HumanFormat.count(events, "event"))"))
+    }
+    return found
+  }
+}

@@ -1,0 +1,137 @@
+import FaultlineCompression
+import Foundation
+
+/// Stores the files of each run in `<root>/<scenario>/<seed>-<digest8>/`, either completely or not at all.
+package struct RunStore: Sendable {
+  package let root: String
+
+  /// - Parameter root: a folder that exists or can be created.
+  package init(root: String) { self.root = root }
+
+  /// A file of a run that is not written yet.
+  package struct File: Sendable {
+    package let name: String
+    package let bytes: [UInt8]
+
+    package init(_ name: String, _ bytes: [UInt8]) {
+      self.name = name
+      self.bytes = bytes
+    }
+
+    /// The compressed file, with `.gz` appended to its name.
+    package var gzipped: File { File(name + ".gz", Gzip.compressed(bytes)) }
+  }
+
+  /// A file or folder could not be written.
+  package struct WriteError: Error, CustomStringConvertible {
+    package let path: String
+    package let reason: String
+
+    package init(path: String, reason: String) {
+      self.path = path
+      self.reason = reason
+    }
+
+    package var description: String { "\(path): \(reason)" }
+  }
+
+  /// Checks that runs can be stored, before hours are spent on them. Creates the root if it is missing.
+  package func prepare() throws(WriteError) {
+    try makeFolder(root)
+    guard access(root, W_OK | X_OK) == 0 else { throw failure(root, "cannot write there") }
+  }
+
+  package func folder(scenario: String, seed: UInt64, digest: String) -> String {
+    "\(root)/\(scenario)/\(seed)-\(digest.prefix(8))"
+  }
+
+  /// The names of the files that runs write, without `.gz`.
+  private static let ownNames: Set = [
+    "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
+    TapeFile.name,
+    "scenario.yaml",
+    "linearizability.json", "linearizability.txt", "report.html", "output.log",
+  ]
+
+  private static func isOwn(_ name: String) -> Bool {
+    ownNames.contains(name.hasSuffix(".gz") ? String(name.dropLast(3)) : name)
+  }
+
+  /// Writes a run's files into a temporary folder, which is then renamed. The files of an earlier run with the same
+  /// seed and digest are replaced; other files in its folder are kept.
+  package func write(
+    _ files: [File], scenario: String, seed: UInt64, digest: String
+  ) throws(WriteError) -> String {
+    let place = folder(scenario: scenario, seed: seed, digest: digest)
+    let hidden = "\(root)/\(scenario)/.\(seed)-\(digest.prefix(8))"
+    let (partial, old) = ("\(hidden).\(getpid()).partial", "\(hidden).old")
+    try makeFolder("\(root)/\(scenario)")
+    try? FileManager.default.removeItem(atPath: partial)
+    // A process that was killed while it replaced a run may have left the earlier run under this name.
+    if !FileManager.default.fileExists(atPath: place) { _ = rename(old, place) }
+    do {
+      try makeFolder(partial)
+      for file in files { try write(file, into: partial) }
+      try keepOthers(from: place, in: partial, files)
+      try replace(place, with: partial, old: old)
+    } catch {
+      try? FileManager.default.removeItem(atPath: partial)
+      throw error
+    }
+    return place
+  }
+
+  private func write(_ file: File, into folder: String) throws(WriteError) {
+    let path = "\(folder)/\(file.name)"
+    do {
+      try Data(file.bytes).write(to: URL(fileURLWithPath: path))
+    } catch {
+      throw failure(path, "cannot write the file")
+    }
+  }
+
+  /// Links files that do not belong to the run, such as the user's notes or the scenario that `shrink` wrote, into the
+  /// new folder. The earlier folder stays complete until the new one replaces it.
+  private func keepOthers(from place: String, in partial: String, _ files: [File]) throws(WriteError) {
+    let manager = FileManager.default
+    // A symbolic link in place of the run's folder is replaced and not followed.
+    guard (try? manager.attributesOfItem(atPath: place))?[.type] as? FileAttributeType == .typeDirectory else {
+      return
+    }
+    let names: [String]
+    do { names = try manager.contentsOfDirectory(atPath: place) } catch {
+      throw failure(place, "cannot read the folder")
+    }
+    for name in names where !Self.isOwn(name) && !files.contains(where: { $0.name == name }) {
+      let (from, to) = ("\(place)/\(name)", "\(partial)/\(name)")
+      do { try manager.linkItem(atPath: from, toPath: to) } catch {
+        // Not every file system supports hard links.
+        try? manager.removeItem(atPath: to)
+        do { try manager.copyItem(atPath: from, toPath: to) } catch { throw failure(from, "cannot keep the file") }
+      }
+    }
+  }
+
+  private func replace(_ place: String, with partial: String, old: String) throws(WriteError) {
+    try? FileManager.default.removeItem(atPath: old)
+    let existed = rename(place, old) == 0
+    guard rename(partial, place) == 0 else {
+      let error = failure(place, "cannot put the run in its place")
+      if existed { _ = rename(old, place) }
+      throw error
+    }
+    if existed { try? FileManager.default.removeItem(atPath: old) }
+  }
+
+  private func makeFolder(_ path: String) throws(WriteError) {
+    do {
+      try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+    } catch {
+      throw failure(path, "cannot make the folder")
+    }
+  }
+
+  private func failure(_ path: String, _ what: String) -> WriteError {
+    WriteError(path: path, reason: errno == 0 ? what : "\(what): \(String(cString: strerror(errno)))")
+  }
+}

@@ -1,0 +1,75 @@
+import FaultlineLanguage
+
+/// The files that `faultline dashboards` writes for Grafana, Prometheus and Alertmanager.
+package enum MonitoringFiles {
+  /// - Parameter folder: the absolute path of the folder that they are written to.
+  package static func all(in folder: String) -> [(path: String, text: String)] {
+    Dashboard.all.map { ("dashboards/\($0.name).json", $0.json.json() + "\n") } + [
+      ("provisioning/dashboards/faultline.yml", provider(folder)),
+      ("provisioning/datasources/faultline.yml", dataSources),
+      ("prometheus.yml", prometheus), ("rules.yml", IncludedAlert.rules), ("rules_test.yml", IncludedAlert.tests),
+      ("alertmanager.yml", alertmanager),
+    ]
+  }
+
+  private static func provider(_ folder: String) -> String {
+    """
+    apiVersion: 1
+    providers:
+      - name: Faultline
+        folder: Faultline
+        type: file
+        options: {path: \(Spelling.quoted(folder + "/dashboards"))}
+
+    """
+  }
+
+  private static let dataSources = """
+    apiVersion: 1
+    datasources:
+      - name: Prometheus
+        uid: prometheus
+        type: prometheus
+        access: proxy
+        url: http://127.0.0.1:9090
+        jsonData:
+          timeInterval: 1s
+          exemplarTraceIdDestinations: [{name: trace_id, datasourceUid: tempo}]
+      - name: Tempo
+        uid: tempo
+        type: tempo
+        access: proxy
+        url: http://127.0.0.1:3200
+
+    """
+
+  private static let prometheus = """
+    rule_files: [rules.yml]
+    alerting:
+      alertmanagers:
+        - static_configs: [{targets: ['127.0.0.1:9093']}]
+    storage:
+      tsdb:
+        # A run is exported after its end, so that all of its samples are in the past.
+        out_of_order_time_window: 1d
+
+    """
+
+  private static let alertmanager = """
+    # Critical alerts go to a pager, and warnings to a ticket queue. Replace the addresses with your own.
+    route:
+      receiver: tickets
+      group_by: [scenario, run, alertname]
+      routes:
+        - {receiver: pager, matchers: ['severity="critical"'], group_wait: 0s}
+    inhibit_rules:
+      - {source_matchers: ['alertname="CriticalMTTR"'], target_matchers: ['alertname="HighMTTR"'], equal: [scenario, run]}
+      - source_matchers: ['alertname="MeshConnectivityCritical"']
+        target_matchers: ['alertname="MeshConnectivityDegraded"']
+        equal: [scenario, run]
+    receivers:
+      - {name: pager, webhook_configs: [{url: 'http://127.0.0.1:5001/pager'}]}
+      - {name: tickets, webhook_configs: [{url: 'http://127.0.0.1:5001/tickets'}]}
+
+    """
+}

@@ -1,0 +1,136 @@
+import FaultlineCompression
+import FaultlineExperiments
+import FaultlinePrimitives
+import FaultlineTelemetry
+import Foundation
+
+/// Sends batches over OTLP, with retries. By default `curl` posts them as JSON, and so provides TLS and proxies.
+///
+/// Source: OTLP 1.x, "OTLP/HTTP Response", "OTLP/HTTP Throttling" and "OTLP/HTTP Connection".
+package struct OTLPExporter: Sendable {
+  /// A receiver's answer to a batch that it has accepted as a whole or in part.
+  package struct Receipt: Sendable {
+    package let rejected: Int
+    /// The reason for the rejections, or a warning; empty if there is none.
+    package let message: String
+
+    package init(rejected: Int, message: String) { (self.rejected, self.message) = (max(0, rejected), message) }
+  }
+
+  package enum Attempt: Sendable {
+    case accepted(Receipt)
+    /// `delay`: the seconds after which the receiver wants the next attempt.
+    case failed(String, isTemporary: Bool, delay: Double? = nil)
+  }
+
+  /// Makes one attempt to send a request, which it gets as JSON.
+  package typealias Transport = @Sendable ([UInt8], OTLPFile.Signal, OTLPExporter) throws -> Attempt
+
+  private static let retryableStatuses = [429, 502, 503, 504]
+  /// curl's exit codes for: no connection, a partial answer, a timeout, no answer, and errors in sending and receiving.
+  private static let retryableExits: [Int32?] = [7, 18, 28, 52, 55, 56]
+
+  private let transport: Transport
+  private let isInterrupted: @Sendable () -> Bool
+  package let endpoint: String
+  /// Of several with the same name, the last one is sent.
+  package var headers: Headers = []
+  package var compresses = true
+  /// The time limits for one request, and for all attempts to send one batch.
+  package var timeout = Nanoseconds.seconds(10)
+  package var retriesFor = Nanoseconds.seconds(60)
+
+  /// - Parameter endpoint: the URL to which `/v1/traces` and `/v1/metrics` are appended.
+  package init(endpoint: String, transport: Transport? = nil, isInterrupted: @escaping @Sendable () -> Bool) {
+    self.isInterrupted = isInterrupted
+    self.transport = transport ?? { try $2.post($0, to: "\($2.endpoint)/v1/\($1.rawValue)") }
+    self.endpoint = endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint
+  }
+
+  /// Sends a batch, and repeats that with exponential backoff while it fails for a temporary reason.
+  ///
+  /// - Parameter warn: is told of each failure that is followed by another attempt.
+  package func send(_ json: [UInt8], _ signal: OTLPFile.Signal, warn: (String) -> Void) throws -> Receipt {
+    let url = "\(endpoint)/v1/\(signal.rawValue)"
+    let deadline = ContinuousClock.now + .nanoseconds(retriesFor.count)
+    var backoff = 0.5
+    while true {
+      switch try transport(json, signal, self) {
+      case .accepted(let receipt): return receipt
+      case .failed(let reason, let isTemporary, let delay):
+        let left = (deadline - .now) / .seconds(1)
+        let pause = max(min(delay ?? 0, 1e9), min(left, backoff * .random(in: 0.8...1.2)))
+        let next = ContinuousClock.now + .seconds(pause)
+        guard isTemporary, left > 0, pause <= left else {
+          throw ObservabilityError.inputOutput("\(url): \(reason)")
+        }
+        warn("\(url): \(reason); trying again in \(HumanFormat.duration(Int64(pause * 1e9)))")
+        while ContinuousClock.now < next {
+          if isInterrupted() { throw Run.Interrupted() }
+          usleep(20_000)
+        }
+        backoff = min(backoff * 2, 30)
+      }
+    }
+  }
+
+  private func post(_ json: [UInt8], to url: String) throws -> Attempt {
+    let curl = try ExternalTool("curl", advice: "install it to send OTLP", isInterrupted: isInterrupted)
+    let body = compresses ? Gzip.compressed(json) : json
+    // The headers are in a file, because other users can see a token among the arguments.
+    let own: Headers = [
+      ("Content-Type", "application/json"), ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
+    ]
+    let lines = Dictionary((own + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
+      "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
+    }.joined()
+    let (exit, output) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { folder in
+      [
+        "--disable", "--silent", "--show-error", "--include", "--suppress-connect-headers", "--globoff",
+        "--compressed",
+        "--user-agent", "faultline", "--max-time", "\(timeout.seconds)", "--max-filesize", "4M", "--write-out",
+        "\n",
+        "--header", "@\(folder)/headers", "--data-binary", "@\(folder)/body", "--url", url,
+      ]
+    }
+    guard exit != 0 else { return Self.read(response: output) }
+    let reason = output.firstMatch(of: /curl: \(\d+\) (.*)/)?.output.1 ?? "curl failed"
+    return .failed(String(reason), isTemporary: Self.retryableExits.contains(exit))
+  }
+
+  private static func read(response: String) -> Attempt {
+    let parts = response.split(separator: "\r\n\r\n", maxSplits: 1, omittingEmptySubsequences: false)
+    let (head, body) = (parts[0], parts.dropFirst().joined().trimmingCharacters(in: .whitespacesAndNewlines))
+    let status = head.firstMatch(of: /\s(\d{3})/).flatMap { Int($0.output.1) } ?? 0
+    if (100..<200).contains(status) { return read(response: parts.dropFirst().joined()) }
+    return read(
+      status: status, retryAfter: head.firstMatch(of: /(?im)^retry-after: *(.+)/).map { String($0.output.1) }, body)
+  }
+
+  /// Interprets an HTTP response whose body is JSON or text.
+  package static func read(status: Int, retryAfter: String?, _ body: String) -> Attempt {
+    let json = (try? JSONSerialization.jsonObject(with: Data(body.utf8))) as? [String: Any]
+    guard (200..<300).contains(status) else {
+      let message = (json?["message"] as? String ?? body).prefix(300).split(whereSeparator: \.isNewline).joined(
+        separator: " ")
+      let hint = [404: "; it does not take this signal at this URL", 413: "; use a smaller --batch"][status] ?? ""
+      return .failed(
+        "the receiver answered \(status)" + (message.isEmpty ? "" : " (\(message))") + hint,
+        isTemporary: retryableStatuses.contains(status),
+        delay: retryAfter.flatMap(delay))
+    }
+    guard body.isEmpty || json != nil else {
+      return .failed("the answer is not JSON; expected that of an OTLP receiver", isTemporary: false)
+    }
+    let partial = json?["partialSuccess"] as? [String: Any] ?? [:]
+    let rejected = (partial["rejectedSpans"] ?? partial["rejectedDataPoints"]).flatMap { Int("\($0)") }
+    return .accepted(Receipt(rejected: rejected ?? 0, message: partial["errorMessage"] as? String ?? ""))
+  }
+
+  /// Reads seconds or a date (RFC 9110, section 10.2.3).
+  private static func delay(_ text: String) -> Double? {
+    let dates = DateFormatter()
+    (dates.locale, dates.dateFormat) = (Locale(identifier: "en_US_POSIX"), "EEE, dd MMM yyyy HH:mm:ss zzz")
+    return UInt32(text).map(Double.init) ?? dates.date(from: text)?.timeIntervalSinceNow
+  }
+}

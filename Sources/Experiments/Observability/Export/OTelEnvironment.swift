@@ -1,0 +1,71 @@
+import FaultlineLanguage
+import FaultlineTelemetry
+import Foundation
+
+/// OpenTelemetry's environment variables. An empty one counts as not set. The specification lets an SDK ignore a value that
+/// it does not know; here that is an error, because the run would otherwise record something else than was asked.
+package struct OTelEnvironment {
+  private let variables: [String: String]
+
+  package init(_ variables: [String: String] = ProcessInfo.processInfo.environment) {
+    self.variables = variables.mapValues { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.value.isEmpty }
+  }
+
+  /// The sampler and the propagators, as values for `--set`.
+  package func settings() throws -> [String] {
+    try [sampler().map { "telemetry.sampler=\($0)" }, propagation().map { "telemetry.propagation=\($0)" }]
+      .compactMap(\.self)
+  }
+
+  package func headers() throws -> Headers {
+    try (variables["OTEL_EXPORTER_OTLP_HEADERS"] ?? "").split(separator: ",").map { member in
+      guard let header = member.removingPercentEncoding.flatMap(Self.header) else {
+        // The value is not shown, since it may be a secret.
+        throw ObservabilityError.badInput(
+          "OTEL_EXPORTER_OTLP_HEADERS: a header is malformed; expected name=value,name=value")
+      }
+      return header
+    }
+  }
+
+  /// Reads `name=value`.
+  package static func header(_ text: String) -> (name: String, value: String)? {
+    text.wholeMatch(of: /[ ]*([A-Za-z0-9_.-]+)[ ]*=[ ]*([!-~][ -~]*)/).map {
+      (String($0.output.1), String($0.output.2))
+    }
+  }
+
+  private func sampler() throws -> String? {
+    guard let name = variables["OTEL_TRACES_SAMPLER"]?.lowercased() else {
+      guard variables["OTEL_TRACES_SAMPLER_ARG"] != nil else { return nil }
+      throw mismatch(
+        "OTEL_TRACES_SAMPLER_ARG", "OTEL_TRACES_SAMPLER to be set too, such as to parentbased_traceidratio")
+    }
+    let roots = ["always_on", "always_off", "traceidratio"]
+    var root = String(name.trimmingPrefix("parentbased_"))
+    guard roots.contains(root) else {
+      throw mismatch("OTEL_TRACES_SAMPLER", alternatives(roots + roots.map { "parentbased_" + $0 }))
+    }
+    if root == "traceidratio" {
+      guard let ratio = Double(variables["OTEL_TRACES_SAMPLER_ARG"] ?? "1"), (0...1).contains(ratio) else {
+        throw mismatch("OTEL_TRACES_SAMPLER_ARG", "a number from 0 to 1")
+      }
+      root = "{ratio: \(Units.decimalText(UInt64((ratio * 1e8).rounded()), scale: 6))%}"
+    }
+    return name.hasPrefix("parentbased_") ? "{parent_based: {root: \(root)}}" : root
+  }
+
+  private func propagation() throws -> String? {
+    guard let text = variables["OTEL_PROPAGATORS"] else { return nil }
+    let names = text.lowercased().components(separatedBy: ",").map { $0.trimmingCharacters(in: .whitespaces) }
+    let known = Propagator.allCases.map(\.rawValue) + ["none"]
+    guard names.allSatisfy({ known.contains($0) }) else {
+      throw mismatch("OTEL_PROPAGATORS", "a list of \(alternatives(known))")
+    }
+    return Spelling.list(names)
+  }
+
+  private func mismatch(_ name: String, _ expected: String) -> ObservabilityError {
+    .badInput("\(name): found \(quoted(variables[name] ?? "")); expected \(expected)")
+  }
+}

@@ -1,0 +1,188 @@
+import FaultlineLanguage
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineResults
+import FaultlineTelemetry
+
+/// What alerting rules caught and missed in many runs. Intervals have 95 % confidence.
+package struct RehearsalReport: Encodable {
+  /// How an alert responded to a kind of incident.
+  private struct Response: Encodable {
+    let alert: String
+    let share: Estimate
+    let median_delay_ns: Estimate
+  }
+
+  private struct Fault: Encodable {
+    let scenario: String
+    let fault: String
+    let incidents: Int
+    /// Incidents with an operation that did not succeed.
+    let harmful: Int
+    /// Incidents for which no alert began, while that of an earlier one was still firing.
+    let covered: Int
+    let missed: Int
+    let missed_harmful: Int
+    let missed_share: Estimate
+    let alerts: [Response]
+  }
+
+  private struct Alert: Encodable {
+    let alert: String
+    let incidents: Int
+    let median_delay_ns: Estimate?
+    /// The share of runs in which it fired without a fault to explain it, and their scenarios.
+    let false_share: Estimate
+    let false_in: [String]
+    /// Why it could not be judged; nil if it could.
+    let not_judged: String?
+  }
+
+  private let runs: Int
+  private let faults_without_effect: Int
+  private var faults: [Fault] = []
+  private var alerts: [Alert] = []
+
+  /// Whether every alert could be judged.
+  package var isConclusive: Bool { alerts.allSatisfy { $0.not_judged == nil } }
+
+  package init(_ scenarios: [(name: String, runs: [RehearsedRun])], _ rules: RuleSet) {
+    let all = scenarios.flatMap(\.runs)
+    (runs, faults_without_effect) = (all.count, all.reduce(0) { $0 + $1.idleFaults })
+    for (scenario, runs) in scenarios {
+      let byFault = Dictionary(grouping: runs.flatMap(\.incidents), by: \.fault).sorted { $0.key < $1.key }
+      faults += byFault.map { Self.fault($0.value, of: scenario, rules) }
+    }
+    alerts = rules.alerts.map { rule in
+      let delays = all.flatMap(\.incidents).compactMap { $0.delays[rule] }
+      let falseRuns = all.count { $0.falseAlerts.contains(rule) }
+      return Alert(
+        alert: rules.title(of: rule), incidents: delays.count, median_delay_ns: Self.median(delays),
+        false_share: .share(falseRuns, of: all.count),
+        false_in: scenarios.filter { $0.runs.contains { $0.falseAlerts.contains(rule) } }.map(\.name),
+        not_judged: Self.obstacle(to: rule, rules, all, hasFired: delays.count + falseRuns > 0))
+    }
+  }
+
+  private static func fault(_ incidents: [RehearsedRun.Incident], of scenario: String, _ rules: RuleSet) -> Fault {
+    let missed = incidents.filter(\.isMissed)
+    let responses = rules.alerts.compactMap { rule in
+      let delays = incidents.compactMap { $0.delays[rule] }
+      return median(delays).map {
+        Response(
+          alert: rules.title(of: rule), share: .share(delays.count, of: incidents.count), median_delay_ns: $0)
+      }
+    }
+    return Fault(
+      scenario: scenario, fault: incidents[0].name, incidents: incidents.count,
+      harmful: incidents.count(where: \.harmsClients),
+      covered: incidents.count { $0.delays.isEmpty && $0.isCovered }, missed: missed.count,
+      missed_harmful: missed.count(where: \.harmsClients), missed_share: .share(missed.count, of: incidents.count),
+      alerts: responses.sorted { $0.median_delay_ns.value < $1.median_delay_ns.value })
+  }
+
+  private static func median(_ delays: [Int64]) -> Estimate? {
+    delays.isEmpty ? nil : Intervals.percentile(50, sorted: delays.map(Double.init).sorted())
+  }
+
+  private static func obstacle(to rule: Int, _ rules: RuleSet, _ runs: [RehearsedRun], hasFired: Bool) -> String? {
+    let (expressions, known) = (
+      rules.closure(of: rule).map(\.expression), Metric.allCases.flatMap(\.seriesNames) + ["up"] + rules.ownNames
+    )
+    let selectors = expressions.flatMap(\.selectors)
+    if let name = selectors.map(\.metric).first(where: { !$0.isEmpty && !known.contains($0) }) {
+      return "the metric \(name) does not exist" + suggestion(for: name, among: known)
+    }
+    if let name = selectors.map(\.metric).first(where: { name in runs.contains { $0.overflowed.contains(name) } }) {
+      return "\(name) has more series than telemetry.series_limit"
+    }
+    guard !hasFired else { return nil }
+    let pending = rules.rules[rule].pending + (expressions.map(\.lag).max() ?? .zero)
+    if runs.allSatisfy({ $0.duration <= pending }) {
+      return "it waits for \(Units.text(pending)), which no run exceeds; see --shorten"
+    }
+    if let window = expressions.flatMap(\.windows).min(), runs.allSatisfy({ window <= $0.interval }) {
+      return "its window of \(Units.text(window)) has too few samples; set a shorter telemetry.interval"
+    }
+    // An alert that never fired has no series, and neither may a recording rule with a condition.
+    let required = selectors.filter { !$0.metric.hasPrefix("ALERTS") && !rules.ownNames.contains($0.text) }
+    return required.last { selector in
+      !runs.contains { $0.matched.contains(selector.text) }
+    }.map {
+      "no run has a series for \($0.text)"
+    }
+  }
+
+  // MARK: Text
+
+  package func text(isMarkdown: Bool) -> String {
+    func section(_ title: String, _ header: [String], _ rows: [[String]]) -> String {
+      let table = TextTable(header, rows)
+      return rows.isEmpty ? "" : isMarkdown ? "**\(title)**\n\n\(table.markdown)\n" : "\(title)\n\(table.text)\n"
+    }
+    let responses = faults.flatMap { fault in
+      fault.alerts.enumerated().map { place, response in
+        (place == 0 ? [fault.scenario, fault.fault] : ["", ""])
+          + [response.alert, Self.share(response.share), Self.time(response.median_delay_ns)]
+      }
+    }
+    let misses = faults.filter { $0.missed > 0 }.map {
+      [
+        $0.scenario, $0.fault, "\($0.missed) of \($0.incidents)", Self.share($0.missed_share),
+        "\($0.missed_harmful)",
+      ]
+    }
+    let judged = alerts.filter { $0.not_judged == nil || $0.incidents > 0 || !$0.false_in.isEmpty }.map { alert in
+      let more = alert.false_in.count > 3 ? " and \(alert.false_in.count - 3) more" : ""
+      return [
+        alert.alert, "\(alert.incidents)", alert.median_delay_ns.map(Self.time) ?? "",
+        Self.share(alert.false_share),
+        alert.false_in.prefix(3).joined(separator: ", ") + more,
+      ]
+    }
+    return [
+      section(
+        "Faults that fired alerts", ["scenario", "fault", "alert", "of incidents", "median delay"], responses),
+      section(
+        "Incidents without an alert", ["scenario", "fault", "incidents", "share", "with failed operations"], misses),
+      section(
+        "Alerts", ["alert", "incidents", "median delay", "runs with a false alert", "their scenarios"], judged),
+      section(
+        "Alerts that could not be judged", ["alert", "reason"],
+        alerts.compactMap { alert in alert.not_judged.map { [alert.alert, $0] } }),
+      conclusion,
+    ].joined()
+  }
+
+  private var conclusion: String {
+    func sum(_ count: (Fault) -> Int) -> UInt64 { UInt64(faults.map(count).reduce(0, +)) }
+    let misses =
+      "No alert fired for \(HumanFormat.count(sum(\.missed))) of them; \(HumanFormat.count(sum(\.missed_harmful))) of those had failed operations."
+    var lines = [
+      "\(HumanFormat.count(UInt64(runs), "run")) had \(HumanFormat.count(sum(\.incidents), "incident"))."
+    ]
+    if sum(\.incidents) > 0 {
+      lines[0] += " " + (sum(\.missed) > 0 ? misses : "None of them was without an alert.")
+    }
+    if sum(\.covered) > 0 {
+      lines.append(
+        "For \(HumanFormat.count(sum(\.covered))), only the alert of an earlier incident was firing.")
+    }
+    if faults_without_effect > 0 {
+      lines.append("Not counted: \(HumanFormat.count(UInt64(faults_without_effect), "fault")) without an effect.")
+    }
+    return (lines + ["Intervals in parentheses have 95 % confidence.\n"]).joined(separator: "\n")
+  }
+
+  private static func share(_ share: Estimate) -> String {
+    let (low, high) = (((share.low ?? 0) * 100).rounded(.down), ((share.high ?? 1) * 100).rounded(.up))
+    return "\(HumanFormat.percent(share.value * 100)) (\(Int(low))–\(Int(high)))"
+  }
+
+  /// A few values give no interval.
+  private static func time(_ time: Estimate) -> String {
+    let texts = [time.value, time.low, time.high].compactMap { $0.map { HumanFormat.duration(Int64($0)) } }
+    guard texts.count == 3 else { return texts[0] }
+    return texts[1] == texts[2] ? "\(texts[0]) (±0)" : "\(texts[0]) (\(texts[1])–\(texts[2]))"
+  }
+}

@@ -1,0 +1,141 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarioLanguage
+import FaultlineTelemetry
+import FaultlineWorld
+import Foundation
+
+/// Evaluates rules on the metrics of a run with `promtool test rules`, which contains Prometheus' own query engine and rule
+/// manager. That command prints only results that differ from the expected ones, so every query here expects no result.
+package struct RuleEngine: Sendable {
+  package struct Evaluation: Sendable {
+    /// By their beginning. `rule` is an index into the rule set.
+    package var firings: [(rule: Int, alert: FiringAlert)] = []
+    /// The selectors that matched a series.
+    package var matched: Set<String> = []
+
+    package init() {}
+  }
+
+  package let rules: RuleSet
+  private let promtool: ExternalTool
+  private let selectors: [RuleExpression.Selector]
+
+  /// - Throws: if `promtool` is missing, or rejects the rules.
+  package init(path: String, shortenedBy divisor: Int64, isInterrupted: @escaping @Sendable () -> Bool) throws {
+    let text = try SourceText.read(path: path)
+    promtool = try ExternalTool(
+      "promtool", advice: "it evaluates the rules, and comes with Prometheus (Debian package prometheus)",
+      isInterrupted: isInterrupted)
+    let check = try promtool.run(files: ["rules.yml": Array(text.utf8)]) {
+      ["check", "rules", "--lint=none", "\($0)/rules.yml"]
+    }
+    guard check.status == 0 else {
+      throw ObservabilityError.badInput("\(path): \(Self.complaint(in: check.output))")
+    }
+    rules = try RuleSet(text, file: path, shortenedBy: divisor)
+    selectors = Set(rules.rules.flatMap(\.expression.selectors)).sorted { $0.text < $1.text }
+  }
+
+  private static func complaint(in output: String) -> String {
+    let lines = (output.components(separatedBy: output.contains("got:") ? " err: " : "FAILED:").last ?? "").split(
+      separator: "\n"
+    ).prefix(2)
+    return String(lines.map { $0.replacing(/^\s*(\S*rules.yml: )?/, with: "") }.joined(separator: " ").prefix(600))
+  }
+
+  /// Evaluates all rules at each multiple of the interval between the samples.
+  package func evaluate(_ source: TelemetrySource, every interval: Nanoseconds) throws -> Evaluation {
+    let times = source.recording.metrics.times.map(\.nanoseconds)
+    let steps = times.filter { $0 % interval.count == 0 }.map { Nanoseconds($0) }
+    let firing = #"count by (alertname, \#(RuleSet.indexLabel), instance) (ALERTS{alertstate="firing"})"#
+    // The series of a run exist from its beginning, and those of rules at any time.
+    let end = steps.last ?? .zero
+    let searches = selectors.map { selector -> (String, Nanoseconds) in
+      guard rules.ownNames.contains(selector.metric) else { return ("count(\(selector.text))", .zero) }
+      return ("count(last_over_time(\(selector.text)[\((end + interval).promQL)]))", end)
+    }
+    let queries = steps.map { (firing, $0) } + searches
+    var test = TextBytes()
+    test.append(
+      text:
+        "rule_files: [rules.yml]\nevaluation_interval: \(interval.promQL)\ntests:\n- interval: \(interval.promQL)\n  input_series:\n"
+    )
+    writeSeries(of: source, samples: steps.count, into: &test)
+    test.append("  promql_expr_test:\n")
+    for (query, time) in queries {
+      test.append(text: "  - {expr: \(Spelling.quoted(query + " or vector(0)")), eval_time: \(time.promQL)}\n")
+    }
+    let output = try promtool.run(files: ["rules.yml": Array(rules.yaml.utf8), "test.yml": test.bytes]) {
+      ["test", "rules", "\($0)/test.yml"]
+    }.output
+    let results = output.split(separator: "\n").map { $0.drop { $0 == " " } }.filter { $0.hasPrefix("got:") }
+    guard results.count == queries.count else {
+      throw ObservabilityError.badInput("Prometheus could not evaluate the rules: \(Self.complaint(in: output))")
+    }
+    var evaluation = Evaluation()
+    evaluation.firings = firings(zip(steps, results).map { ($0.count, $1) }, end: times.last ?? 0)
+    evaluation.matched = Set(
+      zip(selectors, results.dropFirst(steps.count)).filter { !$1.hasSuffix(" 0E+00") }.map(\.0.text))
+    return evaluation
+  }
+
+  /// Writes the series that the rules ask for, as Prometheus would have scraped them: a process that is down or paused does
+  /// not answer, so that `up` is 0 and its own series are stale.
+  private func writeSeries(of source: TelemetrySource, samples: Int, into text: inout TextBytes) {
+    let names = Set(selectors.map(\.metric))
+    func write(_ name: String, _ labels: String, _ value: (Int, inout TextBytes) -> Void) {
+      guard names.contains(name) || names.contains("") else { return }
+      text.append(text: "  - series: \(Spelling.quoted("\(name){\(labels)}"))\n    values:")
+      for sample in 0..<samples {
+        text.append(" ")
+        value(sample, &text)
+      }
+      text.append("\n")
+    }
+    let all = source.recording.metrics.sorted
+    var answers: [Int: [Bool]] = [:]
+    for (up, paused) in zip(all.filter { $0.metric == .processUp }, all.filter { $0.metric == .processPaused }) {
+      guard let process = up.process else { continue }
+      let values = zip(up.values, paused.values).map { $0 > $1 }
+      answers[process] = values
+      write("up", source.labelText(of: up)) { $1.append(values[$0] ? "1" : "0") }
+    }
+    for series in all {
+      let isFromOutside = [.processUp, .processPaused, .processRestarts, .linkCut].contains(series.metric)
+      let answers = isFromOutside ? nil : series.process.flatMap { answers[$0] }
+      for row in OpenMetricsText.rows(of: series, source) {
+        write(row.name, row.labels) { sample, text in
+          if answers?[sample] ?? true { row.write(sample: sample, into: &text) } else { text.append("stale") }
+        }
+      }
+    }
+  }
+
+  /// - Parameter results: lines such as `got: {} 0E+00, {alertname="Down", instance="n1"} 1E+00`.
+  private func firings(_ results: [(time: Int64, line: Substring)], end: Int64) -> [(rule: Int, alert: FiringAlert)]
+  {
+    var firings: [(rule: Int, alert: FiringAlert)] = []
+    var open: [Substring: Int] = [:]
+    var previous: Substring = ""
+    for (time, line) in results where exchange(&previous, with: line) != line {
+      var earlier = exchange(&open, with: [:])
+      for match in line.matches(
+        of: /\{alertname="((?:[^"\\]|\\.)*)"(?:, ?faultline_rule="(\d+)")?(?:, ?instance="((?:[^"\\]|\\.)*)")?\}/)
+      {
+        let name = match.output.1.replacing(/\\(.)/) { $0.output.1 }
+        let index = match.output.2.flatMap { Int($0) }
+        guard let rule = rules.alerts.first(where: { index == nil ? rules.rules[$0].name == name : $0 == index })
+        else { continue }
+        let place = earlier.removeValue(forKey: match.output.0) ?? firings.count
+        open[match.output.0] = place
+        guard place == firings.count else { continue }
+        let instance = match.output.3.map(String.init)
+        firings.append((rule, FiringAlert(name: rules.title(of: rule), instance: instance, from: time, until: end)))
+      }
+      for place in earlier.values { firings[place].alert.until = time }
+    }
+    return firings
+  }
+}

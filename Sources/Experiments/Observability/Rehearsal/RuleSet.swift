@@ -1,0 +1,103 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+
+/// The recording and alerting rules of a valid Prometheus rule file, in order.
+package struct RuleSet: Sendable {
+  struct Rule: Sendable {
+    let name: String
+    let isAlert: Bool
+    let expression: RuleExpression
+    /// `for` and `keep_firing_for`.
+    let pending, lingering: Nanoseconds
+    let labels: [String: String]
+    let line: Int
+
+    func isRead(by selector: RuleExpression.Selector) -> Bool {
+      guard isAlert else { return selector.metric == name }
+      return selector.metric.hasPrefix("ALERTS")
+        && (selector.text.contains(name) || !selector.text.contains(#"alertname=""#))
+    }
+  }
+
+  /// The label that tells alerts with the same name apart. Its value is the rule's index.
+  static let indexLabel = "faultline_rule"
+
+  private(set) var rules: [Rule] = []
+  /// The indices of the alerting rules.
+  var alerts: [Int] { rules.indices.filter { rules[$0].isAlert } }
+
+  /// - Parameter divisor: by which all durations in the rules are divided.
+  package init(_ text: String, file: String, shortenedBy divisor: Int64 = 1) throws {
+    func list(_ field: Field?) -> [Field] { (try? field?.list("a list")) ?? [] }
+    let root = try YAMLTree.read(text: text, file: file).map { Field(name: "rules", keyPlace: $0.place, value: $0) }
+    for group in list(root?.inner("groups")) {
+      if let field = group.inner("query_offset") ?? group.inner("limit") {
+        throw field.keyError("a rehearsal cannot apply this key; remove it")
+      }
+      for rule in list(group.inner("rules")) {
+        func value(_ key: String) -> String { (try? rule.inner(key)?.text("a text")) ?? "" }
+        func duration(_ key: String) -> Nanoseconds {
+          RuleExpression.duration(value(key), shortenedBy: divisor) ?? .zero
+        }
+        let labels = [group, rule].flatMap { $0.inner("labels")?.entries ?? [] }.map {
+          ($0.key, (try? $0.field.text("a text")) ?? "")
+        }
+        rules.append(
+          Rule(
+            name: value("alert") + value("record"), isAlert: !value("alert").isEmpty,
+            expression: RuleExpression(value("expr"), shortenedBy: divisor), pending: duration("for"),
+            lingering: duration("keep_firing_for"), labels: Dictionary(labels) { $1 }, line: rule.value.place.line))
+      }
+    }
+    guard !alerts.isEmpty else {
+      throw ObservabilityError.badInput("\(file): found no alerting rule; expected at least one")
+    }
+  }
+
+  /// A rule file with all rules in one group.
+  var yaml: String {
+    rules.enumerated().reduce("groups:\n- name: rehearsal\n  rules:\n") { text, each in
+      let (index, rule) = each
+      var labels = rule.labels
+      if rule.isAlert, title(of: index) != rule.name { labels[Self.indexLabel] = "\(index)" }
+      let durations = [("for", rule.pending), ("keep_firing_for", rule.lingering)].filter { $0.1 > .zero }
+      let pairs: Spelling.Pairs = [
+        (rule.isAlert ? "alert" : "record", Spelling.quoted(rule.name)),
+        ("expr", Spelling.quoted(rule.expression.text)),
+        ("labels", Format.texts.write(labels)),
+      ]
+      return text + "  - \(Spelling.map(pairs + durations.map { ($0.0, $0.1.promQL) }))\n"
+    }
+  }
+
+  /// The name of an alert, with its severity or its line if others have the same name.
+  func title(of index: Int) -> String {
+    let (rule, namesakes) = (rules[index], rules.filter { $0.name == rules[index].name })
+    guard namesakes.count > 1 else { return rule.name }
+    let isUnique = namesakes.count { $0.labels["severity"] == rule.labels["severity"] } == 1
+    return "\(rule.name) (\((isUnique ? rule.labels["severity"] : nil) ?? "line \(rule.line)"))"
+  }
+
+  /// A rule, followed by those whose results it reads, directly or not.
+  func closure(of index: Int) -> [Rule] {
+    var (found, next) = ([index], 0)
+    while next < found.count {
+      for selector in rules[found[next]].expression.selectors {
+        found += rules.indices.filter { !found.contains($0) && rules[$0].isRead(by: selector) }
+      }
+      next += 1
+    }
+    return found.map { rules[$0] }
+  }
+
+  /// An upper bound on the time from an event until it makes the condition of a rule true.
+  func memory(of index: Int) -> Nanoseconds {
+    closure(of: index).reduce(.zero - rules[index].pending) {
+      min($0 + $1.pending + $1.expression.memory, RuleExpression.longest)
+    }
+  }
+
+  /// The names of the series that the rules themselves produce.
+  var ownNames: [String] { ["ALERTS", "ALERTS_FOR_STATE"] + rules.filter { !$0.isAlert }.map(\.name) }
+}

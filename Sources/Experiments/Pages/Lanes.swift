@@ -1,0 +1,111 @@
+import FaultlineReports
+import FaultlineWorld
+
+/// What the lane of each process shows over time. The static drawing, the interactive one and the text all show these
+/// pieces.
+struct Lanes {
+  /// A part of a lane, from one moment to another.
+  struct Piece {
+    /// In nanoseconds of virtual time, like `until`.
+    let from: Int64
+    fileprivate(set) var until: Int64
+    /// Its classes in the style sheet, such as `leader term-3`.
+    let kind: String
+    /// What it shows at its beginning and at its end.
+    fileprivate let first: String
+    fileprivate var last: String
+
+    var label: String { first == last ? first : "\(first) at first, \(last) at last" }
+  }
+
+  /// The pieces of a lane, ordered by time.
+  struct Lane {
+    /// The condition and the role of the process.
+    fileprivate(set) var role: [Piece] = []
+    /// While its clock is wrong by a millisecond or more.
+    fileprivate(set) var clock: [Piece] = []
+    /// While its disk holds writes that are not synced.
+    fileprivate(set) var disk: [Piece] = []
+    /// The lines that it wrote, if it is a real process. Lines that are close in time share a piece.
+    fileprivate(set) var output: [Piece] = []
+  }
+
+  /// By process; empty lanes if there is no trace.
+  let all: [Lane]
+  /// The processes whose lanes are drawn: all except clients that are up all the time.
+  let rows: [Int]
+
+  init(_ record: RunRecord) {
+    var all = record.processes.map { _ in Lane() }
+    if let trace = record.trace {
+      let end = trace.end.nanoseconds
+      var scenes = all.map { _ in [String: String]() }
+      let names: Set = ["condition", "role", "term", "mode", "incidents", "clock", "disk"]
+      for (process, at, name, value) in trace.changes(of: names) {
+        scenes[process][name] = value.isEmpty ? nil : value
+        switch name {
+        case "clock":
+          let kind = value.contains("behind") ? "clock behind" : "clock"
+          all[process].clock.change(to: value.isEmpty ? nil : (kind, value), at: at, until: end, merges: true)
+        case "disk": all[process].disk.change(to: value.isEmpty ? nil : ("disk", ""), at: at, until: end)
+        default: all[process].role.change(to: Self.role(scenes[process]), at: at, until: end)
+        }
+      }
+    }
+    let spacing = max(1, record.summary.virtualNS / 2_000)
+    for (_, lines) in record.output.lines.grouped(by: { [Int64($0.process), $0.at.nanoseconds / spacing] }) {
+      let (at, highlighted) = (lines[0].at.nanoseconds, lines.filter(\.isHighlighted))
+      let shown = (highlighted.isEmpty ? lines : highlighted).prefix(4).map { String($0.text.prefix(200)) }
+      let label =
+        shown.joined(separator: "\n") + (lines.count > shown.count ? "\nand \(lines.count - shown.count) more" : "")
+      all[lines[0].process].output.append(
+        Piece(
+          from: at, until: at + 1, kind: highlighted.isEmpty ? "output" : "output highlighted", first: label,
+          last: label))
+    }
+    self.all = all
+    let nodes = record.trace?.nodes ?? all.count
+    rows = all.indices.filter { $0 < nodes || all[$0].role.contains { $0.kind != "up" } }
+  }
+
+  /// `paused · leader · term 5`
+  private static func role(_ scene: [String: String]) -> (kind: String, label: String) {
+    let condition = scene["condition"] ?? "down"
+    guard condition != "down" else { return ("down", "down") }
+    var kinds = condition == "up" ? [] : [condition]
+    var labels = kinds
+    if let role = scene["role"] ?? scene["mode"] {
+      kinds.append(role == "pre-candidate" ? "candidate" : role)
+      labels.append(role)
+    }
+    if scene["role"] != nil, let term = scene["term"].flatMap({ UInt64($0) }) {
+      kinds.append("term-\(term % 8)")
+      labels.append("term \(term)")
+    }
+    if let incidents = scene["incidents"] { labels.append(incidents) }
+    return (kinds.isEmpty ? "up" : kinds.joined(separator: " "), labels.joined(separator: " · "))
+  }
+}
+
+extension [Lanes.Piece] {
+  /// Ends the last piece unless it goes on, and begins a new one.
+  ///
+  /// - Parameters:
+  ///   - new: nil if there is nothing to show from now on.
+  ///   - merges: whether a piece goes on if only its label changes.
+  fileprivate mutating func change(
+    to new: (kind: String, label: String)?, at now: Int64, until end: Int64, merges: Bool = false
+  ) {
+    if let last, last.until == end {
+      // Of several changes at one moment, only the last one counts.
+      if last.from == now { removeLast() } else { self[count - 1].until = now }
+    }
+    guard let new else { return }
+    if let last, last.until == now, last.kind == new.kind, merges || last.last == new.label {
+      self[count - 1].until = end
+      self[count - 1].last = new.label
+    } else {
+      append(Lanes.Piece(from: now, until: end, kind: new.kind, first: new.label, last: new.label))
+    }
+  }
+}

@@ -1,0 +1,59 @@
+import FaultlinePrimitives
+
+extension Markup {
+  /// A cell of a table.
+  package enum Cell {
+    case text(String)
+    case drawing(Markup)
+    /// A virtual time in nanoseconds. It is a button that moves the page to this time, and to the given process if
+    /// there is one.
+    case moment(Int64, of: String? = nil)
+    /// Several times, each with a description. Only the first 12 are listed; the others are counted.
+    case moments([(at: Int64, text: String)])
+    /// A sentence, and the command that reproduces what it describes.
+    case command(String, command: String)
+    /// A line with smaller lines below it. Empty lines are left out.
+    case lines([String])
+  }
+
+  /// - Parameter numbers: the indices of the columns that contain numbers.
+  package mutating func table(heads: [String] = [], numbers: Set<Int> = [], rows: [[Cell]]) {
+    func kind(_ column: Int) -> Markup { numbers.contains(column) ? " class=\"n\"" : "" }
+    self += "<div class=\"scroll\"><table>"
+    if heads.contains(where: { !$0.isEmpty }) {
+      self += "<thead><tr>"
+      for (column, head) in heads.enumerated() { self += "<th\(kind(column))>\(head)</th>" }
+      self += "</tr></thead>"
+    }
+    self += "<tbody>\n"
+    for row in rows {
+      self += "<tr>"
+      for (column, cell) in row.enumerated() { self += "<td\(kind(column))>\(Self.content(of: cell))</td>" }
+      self += "</tr>\n"
+    }
+    self += "</tbody></table></div>\n"
+  }
+
+  private static func content(of cell: Cell) -> Markup {
+    switch cell {
+    case .text(let text): return "\(text)"
+    case .drawing(let svg): return svg
+    case .moment(let at, let process):
+      let name: Markup = process.map { " data-process=\"\($0)\"" } ?? ""
+      return "<button type=\"button\" data-goto=\"\(at)\"\(name)>\(HumanFormat.moment(at))</button>"
+    case .moments(let all):
+      var html: Markup = ""
+      for (place, each) in all.prefix(12).enumerated() {
+        html += "\(place > 0 ? "; " : "")\(content(of: .moment(each.at)))\(each.text)"
+      }
+      if all.count > 12 { html += "; and \(all.count - 12) more" }
+      return html
+    case .command(let sentence, let command):
+      return "\(sentence)<code class=\"command\">\(command)</code>\n"
+    case .lines(let lines):
+      var html: Markup = "\(lines.first ?? "")"
+      for line in lines.dropFirst() where !line.isEmpty { html += "<br><small>\(line)</small>\n" }
+      return html
+    }
+  }
+}

@@ -1,0 +1,205 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineWorld
+import Foundation
+
+/// `report.html`: a run on one self-contained page. The same run always gives the same bytes.
+package struct RunPage {
+  private let record: RunRecord
+  private let story: RunStory
+  private let lanes: Lanes
+  /// Compresses data with gzip (RFC 1952).
+  private let compressed: ([UInt8]) -> [UInt8]
+  private var summary: RunSummary { record.summary }
+
+  package init(_ record: RunRecord, compressed: @escaping ([UInt8]) -> [UInt8]) {
+    self.record = record
+    story = RunStory(record)
+    lanes = Lanes(record)
+    self.compressed = compressed
+  }
+
+  package var bytes: [UInt8] {
+    let words = [
+      summary.scenario, "seed \(summary.seed)",
+      "\(HumanFormat.duration(summary.virtualNS)) of \(summary.live == nil ? "virtual" : "real") time",
+      HumanFormat.count(summary.events, "event"), "version \(summary.version)", "digest \(summary.digest)",
+    ]
+    return PageFrame.page(
+      "\(summary.scenario), seed \(summary.seed)", words,
+      { html in
+        verdict(&html)
+        lacking(&html)
+        // If something went wrong, the messages around that time come before the timeline of the whole run.
+        let isFailure = summary.verdict != .pass
+        if record.explanation != nil { order(&html) }
+        if isFailure, record.trace != nil { messages(&html) }
+        timeline(&html)
+        if !isFailure, record.trace != nil { messages(&html) }
+        output(&html)
+        RunTables(record, story).write(into: &html)
+      },
+      after: { html in
+        let data = Data(compressed(RunPageData(record, story, lanes).bytes)).base64EncodedString()
+        html += "<script type=\"application/octet-stream\" id=\"data\">\(data)</script>\n"
+        html += "<script>\n(() => {\n'use strict';\n\(Self.script)})();\n</script>\n"
+      })
+  }
+
+  // MARK: Parts
+
+  private func verdict(_ html: inout Markup) {
+    PageFrame.verdict(&html, summary.verdict.rawValue, story.headline) { html in
+      if !summary.description.isEmpty { html.note("The scenario: \(summary.description)") }
+      for sentence in story.why { html.element("p", sentence) }
+      if let live = summary.live { html.element("p", "This was a live run in real time: \(live).") }
+      let course = story.course
+      if !course.isEmpty {
+        html.element("h4", "How it came to this")
+        html.element("div id=\"course\"") { html in
+          html.table(rows: course.map { [.moment($0.at, of: story.subject(of: $0)), .text($0.text)] })
+        }
+      }
+      if let smallest = record.smallest {
+        html.element("p", "The smallest scenario that fails in the same way:")
+        html.element("pre", smallest)
+      }
+      if !summary.replay.isEmpty {
+        html.element("span class=\"quiet\"", "To see it again:")
+        html.element("code class=\"command\"", summary.replay)
+      }
+    }
+  }
+
+  private func lacking(_ html: inout Markup) {
+    html += "<section class=\"lacking\" id=\"broken\" hidden></section>\n"
+    guard !record.lacking.isEmpty else { return }
+    html.element("section class=\"lacking\" id=\"lacking\"") { html in
+      html.element("h2", "What is not shown")
+      for sentence in record.lacking { html.element("p", sentence) }
+    }
+  }
+
+  private func timeline(_ html: inout Markup) {
+    html.element("section") { html in
+      html.element("h2", "The run")
+      Self.tools(&html, for: "timeline")
+      html += """
+        <div class="picture" id="timeline" tabindex="0" role="application" \
+        aria-label="Timeline: arrow keys pan and choose a process, plus and minus zoom, Home shows all">\
+        \(LanesDrawing(record, lanes).markup(alone: false))</div>
+        \(Self.lanesLegend(record.trace?.names ?? [], hasOutput: !record.output.lines.isEmpty))
+        """
+    }
+  }
+
+  private func messages(_ html: inout Markup) {
+    html.element("section") { html in
+      html.element("h2", "Message by message")
+      Self.tools(&html, for: "spacetime")
+      html += """
+        <div class="bar-of-tools"><label><input type="checkbox" id="show-clients"> clients too</label>\
+        <label>only <input type="text" id="rows" size="12" placeholder="n1, n4" aria-label="only these processes"></label>\
+        <label>operation <input type="number" id="operation" min="0" style="width:90px" \
+        aria-label="light the path of this operation"></label></div>\
+        <div class="kinds" id="kinds" role="group" aria-label="kinds of messages"></div>\
+        <div class="pair"><div><div class="picture" id="spacetime" tabindex="0" role="application" \
+        aria-label="Messages: arrow keys pan and choose a process, plus and minus zoom, n and p go from message to message">\
+        \(SpacetimeDrawing(record, window: story.focus).markup(alone: false))</div>
+        \(Self.messagesLegend)</div>\
+        <div class="look" id="look" aria-live="polite"><p class="quiet">Choose a process at a moment to see its state there, \
+        or a message to see all that led to it and came of it.</p></div></div>
+        """
+    }
+  }
+
+  /// The most lines of one process that the page has.
+  private static let mostLines = 1_000
+
+  private func output(_ html: inout Markup) {
+    guard !record.output.lines.isEmpty else { return }
+    html.element("section id=\"output\"") { html in
+      html.element("h2", "What the processes wrote")
+      for (process, lines) in record.output.lines.grouped(by: \.process).sorted(by: { $0.key < $1.key }) {
+        let name = record.processes[process]
+        let before = lines.count { $0.at.nanoseconds <= story.moment ?? 0 }
+        let shown = lines.prefix(max(Self.mostLines, before + Self.mostLines / 4)).suffix(Self.mostLines)
+        html.element("details") { html in
+          html.element("summary", "\(name): \(HumanFormat.count(UInt64(lines.count), "line"))")
+          if shown.count < lines.count {
+            html.note("\(shown.count) lines are shown. The file \(OutputLog.name) has all.")
+          }
+          html.table(rows: shown.map { [.moment($0.at.nanoseconds, of: name), .text($0.text)] })
+        }
+      }
+    }
+  }
+
+  private func order(_ html: inout Markup) {
+    guard let explanation = record.explanation else { return }
+    html.element("section id=\"linearizability\"") { html in
+      html.element("h2", "Why the history is not linearizable")
+      html += """
+        <div class="picture" id="order"></div><p class="quiet"><span id="order-note"></span> Bars: operations of \
+        \(explanation.key.isEmpty ? "the object" : "key \(explanation.key)") with their clients, from call to answer: those that \
+        prove it. The line is a linearization of the others before the wrong answer; each takes effect where the line \
+        meets its bar. Choose a bar to see its way through the cluster.</p>
+        """
+    }
+  }
+
+  private static func tools(_ html: inout Markup, for id: String) {
+    html += "<div class=\"bar-of-tools\">"
+    for (what, label) in [
+      ("in", "Zoom in"), ("out", "Zoom out"), ("left", "←"), ("right", "→"), ("all", "Whole run"),
+      ("focus", "What matters"), ("fault", "Next fault"),
+    ] {
+      let name: Markup = label == "←" ? " aria-label=\"earlier\"" : label == "→" ? " aria-label=\"later\"" : ""
+      html += "<button type=\"button\" data-do=\"\(what)\" data-of=\"\(id)\"\(name)>\(label)</button>"
+    }
+    html += "<output id=\"\(id)-window\"></output></div>"
+  }
+
+  // MARK: Static parts
+
+  /// - Parameter names: the names of the state variables that processes have in the trace.
+  private static func lanesLegend(_ names: [String], hasOutput: Bool) -> Markup {
+    let roles: Markup = "Lanes are coloured by term: <b>strong</b> leads, pale follows, dashed stands for election."
+    let modes: Markup = "Lanes show the loop's mode: pale healthy, pink degraded, red critical, green recovering."
+    let lanes: Markup =
+      names.contains("role") && names.contains("term") ? roles : names.contains("mode") ? modes : ""
+    let output: Markup =
+      hasOutput
+      ? "<span><svg width=\"10\" height=\"14\"><path class=\"output\" d=\"M5 0v14\"/></svg>it wrote a line: point at the mark to read it</span>"
+      : ""
+    return """
+      <div class="legend"><span>\(lanes)</span><span>Dark: down. Dark grey: paused.</span><span>↯ amber: a fault, on the lanes that it touches.</span>
+      <span><svg width="30" height="10"><path class="clock" d="M0 5h28"/></svg>its clock is ahead</span>
+      <span><svg width="30" height="10"><path class="clock behind" d="M0 5h28"/></svg>behind</span>
+      <span><svg width="30" height="10"><path class="disk level-1" d="M0 5h14"/><path class="disk level-4" d="M14 5h14"/></svg>its disk holds writes not synced yet: seldom, all the time</span>\(output)
+      <span><svg width="30" height="10"><path class="availability" d="M0 5h28"/></svg>how many of the operations succeeded</span>
+      <span>Red line: a violation.</span><span>Blue frame: what is shown message by message.</span>
+      <span>Drag or use the arrow keys to pan; Ctrl and the wheel, pinch, or + and − to zoom; ] for the next fault.</span></div>
+      """
+  }
+
+  private static let messagesLegend: Markup = """
+    <div class="legend"><span>Time goes to the right. A stroke is a message, from where it left to where it arrived.</span>
+    <span><svg width="30" height="10"><path class="stroke lost" d="M0 5h24"/><path class="cross" d="M22 2l6 6m0 -6l-6 6"/></svg>lost</span>
+    <span><svg width="30" height="10"><path class="stroke held" d="M0 5h28"/></svg>held back</span>
+    <span><svg width="30" height="10"><path class="stroke affected" d="M0 5h28"/></svg>under a fault</span>
+    <span><svg width="30" height="10"><path class="stroke copy" d="M0 5h28"/></svg>a copy</span>
+    <span><svg width="30" height="10"><path class="stroke lit" d="M0 5h28"/></svg>on the path that is lit</span>
+    <span><svg width="30" height="10"><rect class="sync" y="3" width="26" height="4"/></svg>a write on its way to the disk, dotted where the run ended first</span>
+    <span>n and p go from message to message.</span></div>
+    """
+
+  private static let script = Markup(
+    resource: Array(
+      [
+        PackageResources.run_js, PackageResources.axis_js, PackageResources.timeline_js,
+        PackageResources.spacetime_js, PackageResources.look_js, PackageResources.order_js,
+        PackageResources.page_js,
+      ].joined(separator: [UInt8(ascii: "\n")])))
+}

@@ -1,0 +1,223 @@
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineWorld
+import Foundation
+
+/// The data that a run's page is drawn from: a header in JSON, followed by columns of numbers, which are varints.
+///
+/// A column has one of these forms: `v` (plain numbers below 2³²) or `d` (the difference from the previous row, in
+/// zigzag encoding). The numbers in a column of text have the form `t`: the difference from the number at the same
+/// position in the last text with the same template. Layout: the header's length as a varint, the header, and the
+/// columns in the order of the header.
+struct RunPageData {
+  private let record: RunRecord
+  private let story: RunStory
+  private let lanes: Lanes
+  private var texts = TraceTexts()
+  /// The name, the form, the number of values and the size in bytes of each column.
+  private var columns: [[Any]] = []
+  private var content: [UInt8] = []
+
+  init(_ record: RunRecord, _ story: RunStory, _ lanes: Lanes) {
+    self.record = record
+    self.story = story
+    self.lanes = lanes
+    if let trace = record.trace {
+      texts = trace.texts
+      add(trace)
+    }
+    addLanes()
+    addOperations()
+  }
+
+  var bytes: [UInt8] {
+    let header = header
+    var bytes: [UInt8] = []
+    Self.append(UInt64(header.count), to: &bytes)
+    return bytes + header + content
+  }
+
+  // MARK: Columns
+
+  private mutating func add(_ trace: EventTrace) {
+    let (messages, changes, operations, tick) = (trace.messages, trace.changes, trace.operations, tick)
+    deltas("at", trace.events.lazy.map { $0.at / tick })
+    plain("event", trace.events.lazy.map(\.kind.rawValue))
+    // The process, message and cause of an arrival are stored with the message that ended in this event.
+    let events = trace.events
+    let isArrival = events.indices.map { place in
+      let event = events[place]
+      return event.kind == .message && event.detail > 0 && Int(messages[Int(event.detail) - 1].endIn) == place + 1
+    }
+    plain("process", events.indices.lazy.map { isArrival[$0] ? 0 : events[$0].process + 1 })
+    plain("detail", events.indices.lazy.map { isArrival[$0] ? 0 : events[$0].detail })
+    // Causes are stored as distances, which are mostly small.
+    plain(
+      "cause",
+      events.indices.lazy.map { place -> Int in
+        isArrival[place] || events[place].cause == 0 ? 0 : place + 2 - Int(events[place].cause)
+      })
+    deltas("sentIn", messages.lazy.map(\.sentIn))
+    plain("took", messages.lazy.map { $0.endIn == 0 ? 0 : $0.endIn - $0.sentIn + 1 })
+    plain("from", messages.lazy.map(\.from))
+    plain("to", messages.lazy.map(\.to))
+    plain("kind", messages.lazy.map(\.kind))
+    plain("fate", messages.lazy.map(Self.fate))
+    plain("fault", messages.lazy.map { $0.fault + 1 })
+    text("words", trace.words)
+    deltas("changeIn", changes.lazy.map(\.event))
+    plain("changeOf", changes.lazy.map(\.process))
+    plain("changeName", changes.lazy.map(\.name))
+    text("value", trace.values)
+    deltas("openSyncIn", trace.openSyncs.lazy.map(\.event))
+    plain("openSyncOf", trace.openSyncs.lazy.map(\.process))
+    deltas("opNumber", operations.lazy.map(\.number))
+    deltas("askedIn", operations.lazy.map(\.askedIn))
+    plain("answered", operations.lazy.map { $0.answeredIn == 0 ? 0 : $0.answeredIn - $0.askedIn + 1 })
+  }
+
+  /// The outcome of a message, plus 32 if it is a copy, plus 64 if it was held back.
+  private static func fate(of message: EventTrace.Message) -> UInt8 {
+    let outcome: UInt8 =
+      switch message.outcome {
+      case .underWay: 0
+      case .delivered: 1
+      case .waited: 2
+      case .lost(let reason): 3 + UInt8(reason.rawValue)
+      }
+    return outcome + (message.isCopy ? 32 : 0) + (message.isHeld ? 64 : 0)
+  }
+
+  private mutating func addLanes() {
+    let pieces = lanes.all.enumerated().flatMap { process, lane in
+      [("role", lane.role), ("clock", lane.clock), ("disk", lane.disk), ("output", lane.output)].flatMap {
+        strip, pieces in
+        pieces.map { (process: process, strip: strip, piece: $0) }
+      }
+    }
+    let tick = tick
+    plain("laneOf", pieces.map { $0.process })
+    text("strip", pieces.map { $0.strip })
+    deltas("pieceFrom", pieces.map { $0.piece.from / tick })
+    deltas("pieceUntil", pieces.map { $0.piece.until / tick })
+    text("pieceKind", pieces.map { $0.piece.kind })
+    text("pieceLabel", pieces.map { $0.piece.label })
+  }
+
+  private mutating func addOperations() {
+    let places = Dictionary(record.processes.enumerated().map { ($1, $0) }) { first, _ in first }
+    let operations = record.operations
+    deltas("number", operations.lazy.map(\.number))
+    plain("client", operations.lazy.map { places[$0.process] ?? 0 })
+    deltas("call", operations.lazy.map(\.call))
+    deltas("length", operations.lazy.map { max(0, ($0.end ?? $0.call - 1) - $0.call + 1) })
+    plain("outcome", operations.lazy.map(\.outcome.rawValue))
+    text("asked", operations.map(\.text))
+    text("answer", operations.map(\.answer))
+  }
+
+  private mutating func plain<Values: Sequence>(_ name: String, _ values: Values)
+  where Values.Element: BinaryInteger { add(name, "v", values.lazy.map { UInt64($0) }) }
+
+  private mutating func deltas<Values: Sequence>(_ name: String, _ values: Values)
+  where Values.Element: BinaryInteger {
+    var last: Int64 = 0
+    let deltas = values.lazy.map { value -> UInt64 in
+      defer { last = Int64(truncatingIfNeeded: value) }
+      return Self.zigzag(Int64(truncatingIfNeeded: value) &- last)
+    }
+    add(name, "d", deltas)
+  }
+
+  private mutating func text(_ name: String, _ values: [String]) {
+    var column = TraceTexts.Column()
+    for value in values { texts.append(value, to: &column) }
+    text(name, column)
+  }
+
+  private mutating func text(_ name: String, _ column: TraceTexts.Column) {
+    plain(name, column.templates)
+    var last = texts.templates.map { template in
+      [Int64](repeating: 0, count: template.utf8.count { $0 == TraceTexts.number || $0 == TraceTexts.hash })
+    }
+    var numbers = column.numbers.makeIterator()
+    var deltas: [UInt64] = []
+    deltas.reserveCapacity(column.numbers.count)
+    for template in column.templates.lazy.map({ Int($0) }) {
+      for slot in last[template].indices {
+        let number = numbers.next()!
+        deltas.append(Self.zigzag(number &- last[template][slot]))
+        last[template][slot] = number
+      }
+    }
+    add(name + "#", "t", deltas)
+  }
+
+  private mutating func add(_ name: String, _ form: String, _ values: some Sequence<UInt64>) {
+    let start = content.count
+    var count = 0
+    for value in values {
+      Self.append(value, to: &content)
+      count += 1
+    }
+    columns.append([name, form, count, content.count - start])
+  }
+
+  private static func zigzag(_ value: Int64) -> UInt64 { UInt64(bitPattern: value << 1 ^ value >> 63) }
+
+  private static func append(_ value: UInt64, to bytes: inout [UInt8]) {
+    var value = value
+    while value >= 128 {
+      bytes.append(UInt8(value & 127) | 128)
+      value >>= 7
+    }
+    bytes.append(UInt8(value))
+  }
+
+  // MARK: Header
+
+  /// The unit of event times, in nanoseconds. Runs of ten seconds or more are exact to the microsecond.
+  private var tick: Int64 { (record.trace?.end.nanoseconds ?? 0) < 10_000_000_000 ? 1 : 1_000 }
+
+  private var header: [UInt8] {
+    let (summary, trace, focus) = (record.summary, record.trace, story.focus)
+    var header: [String: Any] = [
+      "end": trace?.end.nanoseconds ?? summary.virtualNS, "tick": tick, "hasTrace": trace != nil,
+      "nodes": trace?.nodes ?? record.processes.count, "processes": record.processes, "rows": lanes.rows,
+      "kinds": trace?.kinds ?? [], "names": trace?.names ?? [], "templates": texts.templates,
+      "reasons": DropReason.allCases.map(\.name.description), "focus": [focus.lowerBound, focus.upperBound],
+      // What the page shows first: the state of this process at this moment.
+      "subject": story.subject, "moment": story.moment ?? -1, "columns": columns,
+    ]
+    header["faults"] = record.faults.enumerated().map { place, fault in
+      let strikes = record.strikes.filter { $0.fault == place }.map { strike -> [String: Any] in
+        [
+          "from": strike.from, "until": strike.until ?? summary.virtualNS, "what": strike.words,
+          "hosts": strike.hosts,
+        ]
+      }
+      return ["name": fault.name, "words": fault.inWords, "strikes": strikes] as [String: Any]
+    }
+    header["alerts"] = record.alerts?.map {
+      ["name": $0.name, "instance": $0.instance ?? "", "from": $0.from, "until": $0.until] as [String: Any]
+    }
+    header["violations"] = summary.violations.map {
+      ["name": $0.invariant, "at": $0.atNS, "node": $0.node ?? "", "detail": $0.detail] as [String: Any]
+    }
+    if let explanation = record.explanation {
+      header["explanation"] = [
+        "operation": Self.line(explanation.operation), "order": explanation.order.map(Self.line),
+        "around": explanation.around.map(Self.line),
+      ]
+    }
+    // The values above can all be written as JSON. Sorted keys make equal pages equal byte for byte.
+    return Array(try! JSONSerialization.data(withJSONObject: header, options: .sortedKeys))
+  }
+
+  private static func line(_ line: RunRecord.Explanation.Line) -> [String: Any] {
+    [
+      "number": line.number, "process": line.process, "text": line.text, "call": line.call_ns,
+      "end": line.end_ns as Any? ?? NSNull(),
+    ]
+  }
+}

@@ -1,0 +1,84 @@
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineWorld
+
+/// A run in at most 40 lines, for terminals and CI logs.
+package struct RunText {
+  private let record: RunRecord
+  private let story: RunStory
+  private let width = 72
+
+  package init(_ record: RunRecord) {
+    self.record = record
+    story = RunStory(record)
+  }
+
+  package var text: String {
+    var lines = [story.headline]
+    lines += story.why.map { "  \($0)" }
+    lines += lanes
+    lines += before
+    lines += record.summary.incidents.prefix(4).map { incident in
+      let deeds = incident.actions.map(\.remedy).joined(separator: ", ")
+      return "  ✚ \(HumanFormat.moment(incident.atNS)) \(incident.node): \(incident.cause) of \(incident.subject)"
+        + "\(RunStory.aside(incident.diagnosedBy))\(deeds.isEmpty ? "" : " — \(deeds)")"
+        + ", \(incident.end)\(RunStory.aside(incident.closedBy))"
+    }
+    lines += record.lacking.prefix(3).map { "  ? \($0)" }
+    if !record.summary.replay.isEmpty { lines.append("  replay: \(record.summary.replay)") }
+    // If lines are left out, the text says how many.
+    if lines.count > 40 {
+      lines = Array(lines.prefix(38)) + ["  … \(lines.count - 39) lines more are on the page"] + lines.suffix(1)
+    }
+    // A name that contains a line feed must not add lines.
+    return lines.map { $0.harmlessLine + "\n" }.joined()
+  }
+
+  /// One line for each node, with one character for each part of the run. A line of ↯ shows when faults were active.
+  private var lanes: [String] {
+    guard let trace = record.trace, trace.nodes <= 16 else { return [] }
+    let end = max(1, trace.end.nanoseconds)
+    let moments = (0...width).map { end / Int64(width) * Int64($0) }
+    let faults = zip(moments, moments.dropFirst()).map { from, until in
+      record.strikes.contains { $0.from < until && ($0.until ?? end) >= from } ? "↯" : "·"
+    }
+    let lanes = Lanes(record).all.prefix(trace.nodes).enumerated().map { node, lane in
+      let cells = moments.dropFirst().map { moment in Self.letter(lane.role.last { $0.from <= moment }) }
+      let name = trace.processes[node]
+      return "  \(name)\(String(repeating: " ", count: max(1, 6 - name.count)))\(String(cells))"
+    }
+    let key =
+      trace.names.contains("role")
+      ? "L leads, f follows, c stands for election, x down, = paused"
+      : "x down, = paused, d degraded, ! critical, r recovering"
+    return ["", "        " + faults.joined() + "  faults"] + lanes
+      + ["        0 s … \(HumanFormat.moment(end)); \(key)"]
+  }
+
+  private static let letters: [Substring: Character] = [
+    "down": "x", "paused": "=", "leader": "L", "candidate": "c", "follower": "f", "degraded": "d", "critical": "!",
+    "recovering": "r",
+  ]
+
+  private static func letter(_ piece: Lanes.Piece?) -> Character {
+    (piece?.kind ?? "down").split(separator: " ").lazy.compactMap { letters[$0] }.first ?? "-"
+  }
+
+  /// The last messages that were delivered to the node with the violation.
+  private var before: [String] {
+    guard let trace = record.trace, let violation = record.summary.violations.first, let node = violation.node,
+      let process = trace.processes.firstIndex(of: node)
+    else { return [] }
+    var last: [Int] = []
+    for (place, message) in trace.messages.enumerated().reversed() where last.count < 6 {
+      if message.to == Int32(process), message.outcome == .delivered { last.append(place) }
+    }
+    guard !last.isEmpty else { return [] }
+    return ["  The last that \(node) heard:"]
+      + last.reversed().map { place in
+        let message = trace.messages[place]
+        let (kind, from) = (trace.kinds[Int(message.kind)], trace.processes[Int(message.from)])
+        return "    \(HumanFormat.moment(trace.endedAt(place))) \(kind) from \(from): \(trace.words(of: place))"
+      }
+  }
+}

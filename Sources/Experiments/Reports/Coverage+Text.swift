@@ -1,0 +1,98 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+
+extension Coverage {
+  /// The summary as one JSON object on a line, newline included.
+  package func line() -> [UInt8] {
+    JSONText.document { json in
+      json.member("scenario", scenario)
+      json.member("first_seed", seeds.lowerBound)
+      json.member("last_seed", seeds.upperBound)
+      json.member("runs", runs)
+      json.member("failures", failures)
+      json.member("states", states)
+      json.member("singletons", singletons)
+      json.member("unseen_mass", encoding: unseenMass)
+      json.member("new_states_expected_of_next_run", encoding: expectedOfNextRun)
+      json.member("outlook", outlook.rawValue)
+      json.member("curve", encoding: curve)
+      json.array("marks", of: marks) { json, mark in
+        json.member("name", mark.name)
+        json.member("runs", mark.runs)
+        json.member("count", mark.count)
+        json.member("first_seed", encoding: mark.firstSeed)
+      }
+    }
+  }
+
+  /// The summary as text for the terminal: the curve, an estimate for further runs, and the rare events.
+  package func text(style: TerminalStyle, width: Int) -> String {
+    var terminal = TerminalText(style: style, width: width)
+    terminal.gap()
+    let range = "seeds\u{A0}\(seeds.lowerBound)..\(seeds.upperBound)"
+    terminal.line(
+      [
+        Piece(scenario, .strong),
+        Piece(
+          " reached \(HumanFormat.count(states, "abstract state")) in \(HumanFormat.count(runs, "run")) (\(range))"),
+      ])
+    if failures > 0 { terminal.line([Piece("\(HumanFormat.count(failures, "run")) did not pass", .bad)]) }
+    terminal.gap()
+    drawCurve(&terminal)
+    terminal.gap()
+    terminal.line([Piece(sentence)])
+    terminal.gap()
+    list(&terminal)
+    return terminal.text
+  }
+
+  private func drawCurve(_ terminal: inout TerminalText) {
+    let room = max(10, min(50, terminal.width - 32))
+    terminal.verbatim([Piece(row("runs", "states", "new"), .faint)])
+    for point in curve {
+      // The bar's length in half columns. The final number of states fills the whole bar.
+      let halves = states == 0 ? 0 : Int(point.states * UInt64(2 * room) / states)
+      let bar = String(repeating: "━", count: halves / 2) + (halves % 2 == 1 ? "╸" : "")
+      let numbers = row(
+        HumanFormat.count(point.runs), HumanFormat.count(point.states), HumanFormat.count(point.new))
+      terminal.verbatim([Piece(numbers + "  "), Piece(bar, .accent)])
+    }
+  }
+
+  private func row(_ runs: String, _ states: String, _ new: String) -> String {
+    TerminalText.right(runs, 9) + TerminalText.right(states, 9) + TerminalText.right(new, 8)
+  }
+
+  private var sentence: String {
+    let mass = "The unseen mass is \(HumanFormat.percent(100 * unseenMass)) (Good–Turing)"
+    let count = HumanFormat.figure(expectedOfNextRun, unit: "1")
+    let next = "the next run is expected to reach \(count) new state\(count == "1" ? "" : "s")"
+    let advice =
+      switch outlook {
+      case .saturated: "More of the same is not worth it: change the scenario, its faults or its schedule."
+      case .slowing: "More of the same brings little."
+      case .growing: "More of the same is worth it."
+      }
+    return "\(mass), and \(next). \(advice)"
+  }
+
+  private func list(_ terminal: inout TerminalText) {
+    let met = marks.filter { $0.count > 0 }
+    let longest = met.map(\.name.count).max() ?? 0
+    if !met.isEmpty {
+      let head =
+        TerminalText.spaces(longest) + TerminalText.right("of runs", 10) + TerminalText.right("times", 13)
+        + "  first seed"
+      terminal.verbatim([Piece(head, .faint)])
+    }
+    for mark in met {
+      let name = TerminalText.left(mark.name, longest)
+      let share = TerminalText.right(HumanFormat.share(mark.runs, of: runs), 10)
+      let count = TerminalText.right(HumanFormat.count(mark.count), 13)
+      terminal.verbatim([Piece(name + share + count + "  " + (mark.firstSeed.map { "\($0)" } ?? ""))])
+    }
+    let never = marks.filter { $0.count == 0 }.map(\.name)
+    guard !never.isEmpty else { return }
+    terminal.line([Piece("never met: ", .doubtful), Piece(never.joined(separator: ", "))], hanging: 4)
+  }
+}

@@ -1,0 +1,19 @@
+import FaultlinePrimitives
+import FaultlineWorld
+
+/// The event log, with one line for each entry: time, event number and text. Effects of an event are indented.
+package enum LogText {
+  /// - Parameter digests: whether to add the rolling digests of the run and of the process at the end of the event,
+  ///   with 16 hexadecimal digits each.
+  package static func line(_ entry: LogEntry, digests: Bool = false) -> String {
+    var time = TextBytes()
+    time.append(seconds: entry.at.nanoseconds, places: 9)
+    let moment = String(decoding: time.bytes, as: UTF8.self)
+    let head =
+      TerminalText.right(moment, 14) + " s  " + TerminalText.right("#\(entry.event)", 8)
+      + (entry.isEffect ? "      " : "  ")
+    let tail =
+      digests ? "  [\(Digest.hexadecimal(entry.digests.run)) \(Digest.hexadecimal(entry.digests.process))]" : ""
+    return head + entry.text + tail + "\n"
+  }
+}

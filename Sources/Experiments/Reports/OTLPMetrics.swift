@@ -1,0 +1,86 @@
+import FaultlinePrimitives
+import FaultlineTelemetry
+import FaultlineWorld
+
+/// Metrics as OTLP/JSON lines. Each line has data points of one series, in order of time. Sums and histograms are
+/// cumulative. Prometheus gives the series the same names and labels as in `OpenMetricsText`.
+package enum OTLPMetrics {
+  package static let name = "metrics.otlp.jsonl"
+
+  package static func lines(_ source: TelemetrySource) -> [UInt8] {
+    let metrics = source.recording.metrics
+    var json = JSONText(reserving: metrics.series.count * metrics.times.count * 400)
+    for series in metrics.sorted {
+      var labels = JSONText()
+      labels.array { json in for (name, value) in source.labels(of: series) { json.attribute(name, value) } }
+      let isScaled = series.metric.isInBillionths
+      for start in stride(from: 0, to: metrics.times.count, by: TelemetrySource.itemsPerLine) {
+        source.line(of: "Metrics", process: series.process, into: &json) { json in
+          write(series, samples: Array(metrics.times.indices[start...].prefix(TelemetrySource.itemsPerLine)), &json)
+          { json, sample in
+            json.member("attributes", labels)
+            json.member("startTimeUnixNano", quoted: source.start.unixNanoseconds)
+            json.member("timeUnixNano", quoted: metrics.times[sample].unixNanoseconds)
+            guard series.histograms.isEmpty else { return write(series.histograms[sample], &json) }
+            let value = series.values[sample]
+            if isScaled { json.member("asDouble", billionths: value) } else { json.member("asInt", quoted: value) }
+          }
+        }
+      }
+    }
+    return json.bytes
+  }
+
+  private static func write(
+    _ series: SampledMetrics.Series, samples: [Int], _ json: inout JSONText, point: (inout JSONText, Int) -> Void
+  ) {
+    let metric = series.metric
+    let form: StaticString =
+      switch metric.kind {
+      case .counter: "sum"
+      case .gauge: "gauge"
+      case .histogram: series.histograms[0].exponential == nil ? "histogram" : "exponentialHistogram"
+      }
+    json.object { json in
+      json.member("name", metric.name)
+      json.member("description", metric.help)
+      if let unit = metric.unit { json.member("unit", unit == .seconds ? "s" : unit == .bytes ? "By" : "1") }
+      json.object(form) { json in
+        if metric.kind != .gauge { json.member("aggregationTemporality", 2) }
+        if metric.kind == .counter {
+          json.key("isMonotonic")
+          json.value(true)
+        }
+        json.array("dataPoints", of: samples, point)
+      }
+    }
+  }
+
+  private static let bounds = {
+    var json = JSONText()
+    json.array { json in for bound in Histogram.bounds { json.value(Double(bound) / 1e9) } }
+    return json
+  }()
+
+  private static func write(_ histogram: Histogram, _ json: inout JSONText) {
+    json.member("count", quoted: histogram.count)
+    json.member("sum", billionths: histogram.sum)
+    if let buckets = histogram.exponential {
+      json.member("scale", buckets.scale)
+      json.member("zeroCount", quoted: buckets.zeros)
+      json.object("positive") { json in
+        json.member("offset", buckets.offset)
+        json.array("bucketCounts") { json in for count in buckets.counts { json.value(quoted: count) } }
+      }
+    } else {
+      json.array("bucketCounts") { json in for count in histogram.counts { json.value(quoted: count) } }
+      json.member("explicitBounds", bounds)
+    }
+    guard let exemplar = histogram.exemplar else { return }
+    json.array("exemplars", of: [exemplar]) { json, exemplar in
+      json.member("timeUnixNano", quoted: exemplar.at.unixNanoseconds)
+      json.member("asDouble", billionths: exemplar.value.count)
+      json.ids(of: exemplar.span)
+    }
+  }
+}

@@ -1,0 +1,158 @@
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineWorld
+
+extension RunSummary {
+  /// The outcome of the run and its reason, without the name of the scenario: `broke election-safety at 12.437 s on n3:
+  /// two leaders in term 5`. Callers put it after the scenario's name or a seed. It has no full stop, and U+00A0
+  /// between numbers and units.
+  package var sentence: String {
+    guard let notRepeatable, verdict != .nondeterminism else { return outcome }
+    return "\(outcome); it may not be repeatable, because \(notRepeatable)"
+  }
+
+  private var outcome: String {
+    switch verdict {
+    case .pass: passed
+    case .violation: violated
+    case .inconclusive: "is inconclusive: \(doubt)"
+    case .nondeterminism: strayed
+    case .crashed, .outOfMemory, .hung: verdict.words
+    }
+  }
+
+  /// The sentence, unless the run has passed and can be repeated.
+  package var remark: String? { verdict == .pass && notRepeatable == nil ? nil : sentence }
+
+  /// `leader-crash, seed 7, held all 6 expectations.`
+  package var headline: String { "\(scenario), seed \(seed), \(sentence)." }
+
+  private var passed: String {
+    switch expectations.count {
+    case 1... where expectations.allSatisfy({ $0.name.hasPrefix("replay of ") }): "was repeated as it was recorded"
+    case 0: "passed: no invariant was violated"
+    case 1: "held its expectation"
+    default: "held all \(HumanFormat.count(UInt64(expectations.count), "expectation"))"
+    }
+  }
+
+  private var violated: String {
+    if let violation = violations.first {
+      let place = violation.node.map { " on \($0)" } ?? ""
+      return "broke \(violation.invariant) at \(HumanFormat.moment(violation.atNS))\(place)"
+        + Self.clause(violation.detail)
+        + Self.more(violations.count - 1, isCut: violations.count >= FaultlineNode.Violation.most)
+    }
+    guard let expectation = expectations.first(where: { $0.outcome == .violated }) else {
+      return "was judged a violation, and nothing says of what"
+    }
+    let others = expectations.count { $0.outcome == .violated } - 1
+    return "missed \(expectation.name)" + Self.clause(expectation.detail) + Self.more(others)
+  }
+
+  private var doubt: String {
+    if let cause = expectations.first(where: { [Finding.limit, Finding.service].contains($0.name) }) {
+      return cause.detail.hasSuffix(".") ? String(cause.detail.dropLast()) : cause.detail
+    }
+    if let expectation = expectations.first(where: { $0.outcome == .inconclusive }) {
+      return "\(expectation.name) could not be judged"
+        + Self.clause(String(expectation.detail.trimmingPrefix("not judged: ")))
+    }
+    if let fault = faults.first(where: \.provesNothing) { return fault.doubt }
+    if operations.invoked > 0, operations.ok == 0 { return "no operation succeeded" }
+    return "it proved nothing"
+  }
+
+  private var strayed: String {
+    let what = "is not deterministic: the same run gave another digest"
+    return otherDigest.map { "\(what), first \(digest), then \($0)" } ?? what
+  }
+
+  private static func more(_ count: Int, isCut: Bool = false) -> String {
+    count > 0 ? " (and \(isCut ? "at least " : "")\(HumanFormat.count(UInt64(count))) more)" : ""
+  }
+
+  private static func clause(_ detail: String) -> String {
+    guard !detail.isEmpty else { return "" }
+    // The caller ends the sentence, so a full stop at the end of the detail is removed.
+    return ": " + (detail.hasSuffix(".") ? String(detail.dropLast()) : detail)
+  }
+}
+
+extension FaultRecord {
+  /// The effects of the fault: `1 process crashed, 3 unsynced records lost`, with U+00A0 after the numbers.
+  package var inWords: String {
+    var phrases = Effect.allCases.filter { count($0) > 0 }.map { Self.phrase($0, count($0)) + silence(after: $0) }
+    if count(.recordsSpared) > 0 { phrases[phrases.count - 1] += " by the disk budget (\(Self.remedy) lifts it)" }
+    if withoutTarget > 0 {
+      let times = withoutTarget == 1 ? "once" : "\(HumanFormat.count(withoutTarget))\u{A0}times"
+      phrases.append("\(times) without a target")
+    }
+    if !hadEffect { phrases.insert("no effect", at: 0) }
+    return phrases.joined(separator: ", ")
+  }
+
+  /// The setting that lifts the disk budget.
+  private static let remedy = "'disks.budget: unlimited'"
+
+  /// Why this fault makes the run inconclusive.
+  fileprivate var doubt: String {
+    let disks = count(.disksSpared)
+    if disks > 0 {
+      return
+        "the disk budget kept “\(name)” from harming \(HumanFormat.count(disks, "disk")); \(Self.remedy) lifts it"
+    }
+    let isUnread = count(.clocksChanged) > 0 && count(.clocksRead) == 0
+    return "“\(name)” had no effect" + (isUnread ? ": no program read the clock that it changed" : "")
+  }
+
+  private func count(_ effect: Effect) -> UInt64 { effects[effect.rawValue] }
+
+  /// Some effects can be noticed only through another effect. Says so if that other effect did not occur.
+  private func silence(after effect: Effect) -> String {
+    switch effect {
+    case .clocksChanged where count(.clocksRead) == 0: " and read by no program"
+    case .recordsDamaged where count(.damageFound) == 0: " and read by no program"
+    case .processesSlowed where count(.inputsDelayed) == 0: " and no input delayed"
+    case .syncsLost where count(.syncedRecordsLost) == 0 && count(.recordsSpared) == 0: " and no record with them"
+    default: ""
+    }
+  }
+
+  private static func phrase(_ effect: Effect, _ count: UInt64) -> String {
+    switch effect {
+    case .processesCrashed: HumanFormat.count(count, one: "process crashed", many: "processes crashed")
+    case .recordsLost: HumanFormat.count(count, one: "unsynced record lost", many: "unsynced records lost")
+    case .processesPaused: HumanFormat.count(count, one: "process paused", many: "processes paused")
+    case .inputsDelayed: HumanFormat.count(count, one: "input delayed", many: "inputs delayed")
+    case .messagesCut: HumanFormat.count(count, one: "message cut", many: "messages cut")
+    case .messagesHeld: HumanFormat.count(count, one: "message held", many: "messages held")
+    case .messagesAffected: HumanFormat.count(count, one: "message affected", many: "messages affected")
+    case .syncsAffected: HumanFormat.count(count, one: "sync affected", many: "syncs affected")
+    case .recordsTorn: HumanFormat.count(count, one: "unsynced record torn", many: "unsynced records torn")
+    case .recordsSurvived: HumanFormat.count(count, one: "unsynced record kept", many: "unsynced records kept")
+    case .recordsDamaged: HumanFormat.count(count, one: "record damaged", many: "records damaged")
+    case .damageFound: HumanFormat.count(count, one: "damaged record found", many: "damaged records found")
+    case .disksWiped: HumanFormat.count(count, one: "disk wiped", many: "disks wiped")
+    case .syncsFailed: HumanFormat.count(count, one: "sync failed", many: "syncs failed")
+    case .syncsLost: HumanFormat.count(count, one: "sync lost", many: "syncs lost")
+    case .syncsStalled: HumanFormat.count(count, one: "sync stalled", many: "syncs stalled")
+    case .processesSlowed: HumanFormat.count(count, one: "process slowed", many: "processes slowed")
+    case .clocksChanged: HumanFormat.count(count, one: "clock changed", many: "clocks changed")
+    case .processesReconfigured:
+      HumanFormat.count(count, one: "process reconfigured", many: "processes reconfigured")
+    case .commandsGiven: HumanFormat.count(count, one: "command given", many: "commands given")
+    case .messagesFiltered: HumanFormat.count(count, one: "message filtered", many: "messages filtered")
+    case .messagesCorrupted: HumanFormat.count(count, one: "message corrupted", many: "messages corrupted")
+    case .workDelayed: HumanFormat.count(count, one: "piece of work delayed", many: "pieces of work delayed")
+    case .memoryLeaked: HumanFormat.count(count, one: "byte leaked", many: "bytes leaked")
+    case .processesKilled: HumanFormat.count(count, one: "process out of memory", many: "processes out of memory")
+    case .clocksRead: "read by " + HumanFormat.count(count, one: "process", many: "processes")
+    case .syncedRecordsLost: HumanFormat.count(count, one: "synced record lost", many: "synced records lost")
+    case .recordsSpared: HumanFormat.count(count, one: "record spared", many: "records spared")
+    case .disksSpared: HumanFormat.count(count, one: "disk spared", many: "disks spared")
+    case .writesMisdirected: HumanFormat.count(count, one: "write misdirected", many: "writes misdirected")
+    }
+  }
+}

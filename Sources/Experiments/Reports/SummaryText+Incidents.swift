@@ -1,0 +1,31 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+
+extension Page {
+  /// The maximum number of incidents that are shown. `summary.json` has all of them.
+  private static let mostIncidents = 12
+
+  mutating func incidents(_ summary: RunSummary) {
+    guard !summary.incidents.isEmpty else { return }
+    terminal.gap()
+    for incident in summary.incidents.prefix(Self.mostIncidents) {
+      let whose = incident.subject == incident.node ? "" : " of \(incident.subject)"
+      let what = "\(incident.cause.inWords)\(whose)"
+      var story = incident.actions.map { action in
+        action.remedy + (action.isOpen ? " goes on" : action.outcome == "done" ? "" : " \(action.outcome)")
+      }
+      if let reason = incident.handedOver { story.append("handed over \(reason)") }
+      let length = HumanFormat.duration((incident.endNS ?? incident.atNS) - incident.atNS)
+      story.append(incident.isOpen ? incident.end : "\(incident.end) after \(length)")
+      terminal.line(
+        [
+          Piece("✚ ", incident.isTrue ? .plain : .doubtful),
+          Piece("\(incident.node)\u{A0}at\u{A0}\(HumanFormat.duration(incident.atNS)) ", .faint),
+          Piece(what, .strong), Piece(incident.diagnosedBy.map { " (\($0))" } ?? ""),
+          Piece(incident.isTrue ? " — " : ", which no fault explains — "), Piece(story.joined(separator: ", ")),
+        ], hanging: 4)
+    }
+    let rest = summary.incidents.count - Self.mostIncidents
+    if rest > 0 { terminal.line([Piece("and \(rest) more, in summary.json", .faint)], indent: 4) }
+  }
+}

@@ -1,0 +1,74 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineWorld
+
+extension Page {
+  /// Success over the run as a row of bars, with the times of faults below it:
+  /// ```
+  /// availability  ██████████▁▁▁▃█████████████  98.4 %
+  ///                         ╰──╯
+  ///               0 s                    40 s
+  /// ```
+  /// A full bar means that all operations of that time succeeded; a gap means that there were none.
+  mutating func service(_ summary: RunSummary) {
+    guard summary.operations.invoked > 0 else { return }
+    terminal.gap()
+    let ended = summary.operations.ok + summary.operations.fail + summary.operations.info
+    let share = HumanFormat.share(summary.operations.ok, of: ended)
+    let tone: Tone = summary.operations.ok == ended ? .good : .plain
+    let label = narrow ? 4 : column
+    let room = terminal.width - label - TerminalText.columns(share) - 2
+    guard !summary.service.isEmpty, summary.virtualNS > 0, room >= 8 else {
+      labelled("availability", [Piece(share, tone)])
+      return
+    }
+    let cells = min(room, 60, summary.service.count)
+    let lead = TerminalText.left("availability", column - 2)
+    if narrow { terminal.line([Piece("availability", .faint)]) }
+    terminal.verbatim(
+      [narrow ? Piece("  ") : Piece(lead, .faint)] + bars(summary.service, cells: cells)
+        + [Piece("  "), Piece(share, tone)])
+    let faults = windows(summary, cells: cells)
+    if let last = faults.lastIndex(where: { $0 != " " }) {
+      terminal.verbatim([Piece(String(faults[...last]), .accent)], indent: label)
+    }
+    let end = HumanFormat.moment(summary.virtualNS)
+    let start = "0\u{A0}s"
+    let between = cells - TerminalText.columns(start) - TerminalText.columns(end)
+    guard between > 0 else { return }
+    terminal.verbatim([Piece(start + TerminalText.spaces(between) + end, .faint)], indent: label)
+  }
+
+  private func bars(_ slices: [ServiceSlice], cells: Int) -> [Piece] {
+    let levels = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"]
+    return (0..<cells).map { cell in
+      let part = slices[(cell * slices.count / cells)..<((cell + 1) * slices.count / cells)]
+      let invoked = part.reduce(0) { $0 + $1.invoked }
+      let ok = part.reduce(0) { $0 + $1.ok }
+      if invoked == 0 { return Piece(" ") }
+      if ok >= invoked { return Piece("█", .good) }
+      let level = levels[min(Int(Double(ok) / Double(invoked) * 7), 6)]
+      return Piece(level, ok * 2 < invoked ? .bad : .doubtful)
+    }
+  }
+
+  /// Shows when faults were active: `╰──╯` from begin to end, `╵` if both are in one cell.
+  private func windows(_ summary: RunSummary, cells: Int) -> [Character] {
+    func cell(_ nanoseconds: Int64) -> Int {
+      min(max(Int(Double(nanoseconds) / Double(summary.virtualNS) * Double(cells)), 0), cells - 1)
+    }
+    var row = [Character](repeating: " ", count: cells)
+    for occurrence in summary.faults.flatMap(\.occurrences) {
+      let from = cell(occurrence.from.nanoseconds)
+      let to = cell((occurrence.until?.nanoseconds ?? summary.virtualNS) - 1)
+      guard from < to else {
+        if row[from] == " " { row[from] = "╵" }
+        continue
+      }
+      for index in from...to { row[index] = "─" }
+      row[from] = "╰"
+      row[to] = occurrence.until == nil ? "─" : "╯"
+    }
+    return row
+  }
+}

@@ -1,0 +1,71 @@
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+/// A growing buffer of UTF-8, into which all files of a run are written. Building a `String` for each field would cost
+/// more than all other work of the writers.
+package struct TextBytes: Sendable {
+  package private(set) var bytes: [UInt8] = []
+
+  package init() {}
+
+  package mutating func reserve(_ count: Int) { bytes.reserveCapacity(count) }
+
+  package mutating func append(_ byte: UInt8) { bytes.append(byte) }
+
+  package mutating func append(_ run: UnsafeBufferPointer<UInt8>) { bytes.append(contentsOf: run) }
+
+  package mutating func append(_ text: StaticString) {
+    text.withUTF8Buffer { bytes.append(contentsOf: $0) }
+  }
+
+  package mutating func append(text: String) { bytes.append(contentsOf: text.utf8) }
+
+  /// Appends an integer in decimal.
+  package mutating func append(decimal value: some FixedWidthInteger) {
+    if value < 0 { bytes.append(UInt8(ascii: "-")) }
+    var rest = UInt64(value.magnitude)
+    // Appending single bytes takes several times as long.
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+      var start = digits.count
+      repeat {
+        start -= 1
+        digits[start] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
+        rest /= 10
+      } while rest > 0
+      append(UnsafeBufferPointer(rebasing: digits[start...]))
+    }
+  }
+
+  /// 16 lowercase hexadecimal digits.
+  package mutating func append(hexadecimal word: UInt64) {
+    let alphabet = ("0123456789abcdef" as StaticString).utf8Start
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 16) { digits in
+      for place in 0..<16 { digits[place] = alphabet[Int(word >> (60 - 4 * place) & 15)] }
+      append(UnsafeBufferPointer(rebasing: digits[..<16]))
+    }
+  }
+
+  /// Appends nanoseconds as exact seconds, without trailing zeros, but with at least `places` (0...9) digits after the
+  /// point.
+  package mutating func append(seconds nanoseconds: Int64, places: Int = 0) {
+    let billion: UInt64 = 1_000_000_000
+    if nanoseconds < 0 { bytes.append(UInt8(ascii: "-")) }
+    append(decimal: nanoseconds.magnitude / billion)
+    var fraction = nanoseconds.magnitude % billion
+    var scale = billion / 10
+    var left = places
+    if fraction > 0 || left > 0 { bytes.append(UInt8(ascii: ".")) }
+    while scale > 0, fraction > 0 || left > 0 {
+      bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: fraction / scale))
+      fraction %= scale
+      scale /= 10
+      left -= 1
+    }
+  }
+}
+
+extension Instant {
+  /// Nanoseconds since 1970, for programs that need dates. Virtual time begins at 2000-01-01T00:00:00Z. Its ten years
+  /// end in 2010, far below the limit of 63 bits.
+  package var unixNanoseconds: Int64 { 946_684_800_000_000_000 + nanoseconds }
+}

@@ -1,0 +1,158 @@
+import FaultlineOutcomes
+import FaultlineReports
+import GRDB
+
+/// Compares two result sets seed by seed. A seed makes the same random choices in both, so that differences are caused
+/// by what was changed.
+package enum Comparison {
+  /// - Throws: `ResultError` if the two sets have no seed in common.
+  package static func of(_ before: ResultSet, _ after: ResultSet) throws(ResultError) -> SweepComparison {
+    var pairing = try Pairing(before, after)
+    var verdicts: [SweepComparison.Verdicts] = []
+    var differences: [SweepComparison.Difference] = []
+    for pair in pairing.points {
+      let found = try self.verdicts(pair)
+      guard found.pairs > 0 else {
+        pairing.notes.append("\(pair.title): the two have no seed in common")
+        continue
+      }
+      verdicts.append(found)
+      differences += try self.differences(pair)
+    }
+    guard !verdicts.isEmpty else {
+      throw .bad(
+        path: after.folder, "has no seed in common with \(before.folder); expected sweeps of the same scenarios")
+    }
+    let adjusted = PairedTests.holm(differences.map(\.wilcoxon))
+    for index in differences.indices {
+      differences[index].adjusted = adjusted[index]
+      differences[index].change = change(differences[index])
+    }
+    return SweepComparison(
+      before: before.folder, after: after.folder, verdicts: verdicts, differences: differences, notes: pairing.notes
+    )
+  }
+
+  /// The measures for which more is better. For all others, less is better.
+  static let moreIsBetter: Set<String> = ["operations_ok", "availability", "heal_rate"]
+
+  private static func change(_ difference: SweepComparison.Difference) -> SweepComparison.Change {
+    guard difference.adjusted < 1 - Intervals.confidence, difference.mean.value != 0 else { return .same }
+    let rises = difference.mean.value > 0
+    return rises == moreIsBetter.contains(difference.measure) ? .better : .worse
+  }
+
+  // MARK: Points
+
+  /// A point that both result sets have.
+  struct PointPair {
+    let scenario: String
+    let settings: String
+    let before: (set: ResultSet, id: Int64, point: Int)
+    let after: (set: ResultSet, id: Int64, point: Int)
+    /// The command that runs a seed of the second set again, without its `--seed`.
+    let command: String
+
+    var title: String { settings.isEmpty ? scenario : "\(scenario) at \(settings)" }
+  }
+
+  struct Pairing {
+    var points: [PointPair] = []
+    var notes: [String] = []
+
+    init(_ before: ResultSet, _ after: ResultSet) throws(ResultError) {
+      let (old, new) = (try before.sets(), try after.sets())
+      for (id, set) in old {
+        guard let (otherID, other) = new.first(where: { $0.set.scenario == set.scenario }) else {
+          notes.append("\(set.scenario): only in \(before.folder)")
+          continue
+        }
+        for (number, point) in set.points.enumerated() {
+          guard let otherNumber = other.points.firstIndex(where: { $0.settings == point.settings }) else {
+            notes.append("\(set.scenario) at \(point.settings): only in \(before.folder)")
+            continue
+          }
+          points.append(
+            PointPair(
+              scenario: set.scenario, settings: point.settings, before: (before, id, number),
+              after: (after, otherID, otherNumber), command: other.points[otherNumber].command))
+        }
+        for point in other.points where !set.points.contains(where: { $0.settings == point.settings }) {
+          notes.append("\(set.scenario) at \(point.settings): only in \(after.folder)")
+        }
+      }
+      for (_, set) in new where !old.contains(where: { $0.set.scenario == set.scenario }) {
+        notes.append("\(set.scenario): only in \(after.folder)")
+      }
+    }
+  }
+
+  // MARK: Verdicts
+
+  private static func verdicts(_ pair: PointPair) throws(ResultError) -> SweepComparison.Verdicts {
+    let old = Dictionary(try rows(pair.before).map { ($0.seed, $0.verdict) }) { _, last in last }
+    var (pairs, broken, mended) = (0, 0, 0)
+    var example: (seed: Int64, sentence: String, replay: String)?
+    for row in try rows(pair.after) {
+      guard let earlier = old[row.seed] else { continue }
+      pairs += 1
+      if row.verdict.isFailure, !earlier.isFailure {
+        broken += 1
+        example = example ?? (row.seed, row.sentence, "\(pair.command) --seed \(row.seed)")
+      }
+      if earlier.isFailure, !row.verdict.isFailure { mended += 1 }
+    }
+    return SweepComparison.Verdicts(
+      scenario: pair.scenario, settings: pair.settings, pairs: pairs, broken: broken, mended: mended,
+      chance: PairedTests.sign(broken, mended), example: example)
+  }
+
+  private static func rows(
+    _ side: (set: ResultSet, id: Int64, point: Int)
+  ) throws(ResultError) -> [(seed: Int64, verdict: Verdict, sentence: String)] {
+    try side.set.read { database in
+      let runs = PointRuns(database: database, set: side.id, point: side.point)
+      return try Array(runs.select("seed, verdict, sentence", "ORDER BY seed").map { ($0[0], $0[1], $0[2] ?? "") })
+    }
+  }
+
+  // MARK: Measures
+
+  private static func differences(_ pair: PointPair) throws(ResultError) -> [SweepComparison.Difference] {
+    let old = try observations(pair.before)
+    let new = try observations(pair.after)
+    var differences: [SweepComparison.Difference] = []
+    for (name, before) in old {
+      guard let after = new.first(where: { $0.name == name })?.observed else { continue }
+      let common = indices(before.seeds, after.seeds)
+      guard !common.isEmpty else { continue }
+      let isDistribution = before.isDistribution || after.isDistribution
+      for statistic in isDistribution ? Statistic.allCases : [.mean] {
+        let values = common.map { (before.values[statistic.index][$0.0], after.values[statistic.index][$0.1]) }
+        let distances = values.map { $0.1 - $0.0 }
+        let count = Double(values.count)
+        differences.append(
+          SweepComparison.Difference(
+            scenario: pair.scenario, settings: pair.settings, measure: name,
+            statistic: isDistribution ? statistic.rawValue : "value", unit: after.unit,
+            pairs: values.count, before: values.reduce(0) { $0 + $1.0 } / count,
+            after: values.reduce(0) { $0 + $1.1 } / count, mean: Intervals.mean(distances),
+            median: Intervals.percentile(50, sorted: distances.sorted()), sign: PairedTests.sign(distances),
+            wilcoxon: PairedTests.wilcoxon(distances), adjusted: 1, change: .same))
+      }
+    }
+    return differences
+  }
+
+  private static func observations(
+    _ side: (set: ResultSet, id: Int64, point: Int)
+  ) throws(ResultError) -> [(name: String, observed: PointRuns.Observed)] {
+    try side.set.read { try PointRuns(database: $0, set: side.id, point: side.point).observations() }
+  }
+
+  /// The pairs of indices at which two lists have the same seed.
+  private static func indices(_ left: [Int64], _ right: [Int64]) -> [(Int, Int)] {
+    let places = Dictionary(zip(right, right.indices)) { first, _ in first }
+    return zip(left.indices, left).compactMap { place, seed in places[seed].map { (place, $0) } }
+  }
+}

@@ -1,0 +1,146 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+
+/// A comparison of two sweeps as text for the terminal: gates, changed verdicts, and statistically significant
+/// differences.
+package enum ComparisonText {
+  /// - Parameter all: whether to show all statistics, including those without a significant change.
+  package static func text(_ comparison: SweepComparison, style: TerminalStyle, width: Int, all: Bool) -> String {
+    var page = Page(style: style, width: width)
+    page.comparison(comparison, all: all)
+    return page.terminal.text
+  }
+
+  /// A difference with its sign: `−3 ms`, `+2.50 points`.
+  static func signed(_ value: Double, unit: String) -> String {
+    let sign = value < 0 ? "−" : value > 0 ? "+" : ""
+    let points = unit == "%" ? "\u{A0}points" : ""
+    let figure = unit == "%" ? decimal(abs(value)) : HumanFormat.figure(abs(value), unit: unit)
+    return sign + figure + points
+  }
+
+  /// Percentage points, with two decimals.
+  private static func decimal(_ value: Double) -> String {
+    let hundredths = Int64((min(value, 1e6) * 100).rounded())
+    return "\(hundredths / 100).\(hundredths % 100 < 10 ? "0" : "")\(hundredths % 100)"
+  }
+
+  /// A relative change with its sign: `+7.4 %`.
+  static func relative(_ share: Double) -> String {
+    let percent = HumanFormat.percent(abs(share) * 100)
+    return share == 0 ? "0\u{A0}%" : (share < 0 ? "−" : "+") + percent
+  }
+
+  /// `p = 0.03`, `p < 0.0001`.
+  static func chance(_ value: Double) -> String {
+    let text = probability(value)
+    return text.hasPrefix("<") ? "p\u{A0}<\u{A0}\(text.dropFirst())" : "p\u{A0}=\u{A0}\(text)"
+  }
+
+  static func probability(_ value: Double) -> String {
+    guard value >= 0.0001 else { return "<0.0001" }
+    let digits = String(Int((value * 10_000).rounded()))
+    return value >= 0.99995 ? "1" : "0." + String(repeating: "0", count: 4 - digits.count) + digits
+  }
+}
+
+extension Page {
+  mutating func comparison(_ comparison: SweepComparison, all: Bool) {
+    terminal.gap()
+    let pairs = comparison.verdicts.reduce(0) { $0 + $1.pairs }
+    terminal.line(
+      [
+        Piece(comparison.before, .strong), Piece(" before, "), Piece(comparison.after, .strong),
+        Piece(" after: "), Piece("\(HumanFormat.count(UInt64(pairs), "pair")) of the same seed."),
+      ], hanging: 4)
+    for note in comparison.notes { terminal.line([Piece("· \(note)", .faint)], hanging: 4) }
+    gates(comparison.gates)
+    terminal.gap()
+    for verdicts in comparison.verdicts { self.verdicts(verdicts) }
+    for found in comparison.verdicts {
+      let differences = comparison.differences.filter {
+        $0.scenario == found.scenario && $0.settings == found.settings
+      }
+      self.differences(found, differences, all: all)
+    }
+  }
+
+  private mutating func gates(_ gates: [SweepComparison.Gate]) {
+    guard !gates.isEmpty else { return }
+    terminal.gap()
+    for gate in gates {
+      let place = gate.settings.isEmpty ? gate.scenario : "\(gate.scenario) at \(gate.settings)"
+      let verdict: Verdict = gate.holds ? .pass : .violation
+      item(verdict.mark, gate.text, [Piece(" \(place): "), Piece(gate.detail, verdict.textTone)])
+    }
+  }
+
+  private mutating func verdicts(_ found: SweepComparison.Verdicts) {
+    let place = found.settings.isEmpty ? found.scenario : "\(found.scenario) at \(found.settings)"
+    guard found.broken + found.mended > 0 else {
+      return item(Verdict.pass.mark, place, [Piece(": the same seeds fail as before.")])
+    }
+    let broken = HumanFormat.count(UInt64(found.broken), "seed")
+    let mended = HumanFormat.count(UInt64(found.mended))
+    item(
+      (found.broken > 0 ? Verdict.violation : .pass).mark, place,
+      [Piece(": \(broken) newly failing, \(mended) no longer (\(ComparisonText.chance(found.chance))).")])
+    if let example = found.example {
+      terminal.line([Piece("seed\u{A0}\(example.seed) \(example.sentence).")], indent: 4)
+      terminal.verbatim([Piece(example.replay, .accent)], indent: 4)
+    }
+  }
+
+  private mutating func differences(
+    _ found: SweepComparison.Verdicts, _ differences: [SweepComparison.Difference], all: Bool
+  ) {
+    // The other statistics nearly always change together with these.
+    let telling = ["value", "mean", "p50", "p99"]
+    let shown = differences.filter { all || $0.change != .same && telling.contains($0.statistic) }
+    let place = found.settings.isEmpty ? found.scenario : "\(found.scenario) · \(found.settings)"
+    terminal.gap()
+    guard !shown.isEmpty else {
+      let measures = HumanFormat.count(UInt64(differences.count), "figure")
+      terminal.line([Piece(place, .strong), Piece(": of \(measures) none moved beyond doubt.", .faint)])
+      return
+    }
+    terminal.line([Piece(place, .strong), Piece(all ? ":" : ", what moved beyond doubt:", .faint)])
+    table(
+      rows: shown.map { difference in
+        let unit = difference.unit
+        func number(_ value: Double) -> String { HumanFormat.figure(value, unit: unit) }
+        let mark = difference.change == .worse ? "✗ " : difference.change == .better ? "✓ " : "  "
+        let low = difference.mean.low.map { ComparisonText.signed($0, unit: unit) } ?? ""
+        let high = difference.mean.high.map { ComparisonText.signed($0, unit: unit) } ?? ""
+        return (
+          mark + difference.measure.inWords
+            + (difference.statistic == "value" ? "" : " " + difference.statistic),
+          [
+            number(difference.before), number(difference.after),
+            difference.relative.map(ComparisonText.relative) ?? "–",
+            ComparisonText.signed(difference.mean.value, unit: unit), "\(low)…\(high)",
+            ComparisonText.signed(difference.median.value, unit: unit),
+            ComparisonText.probability(difference.sign), ComparisonText.probability(difference.adjusted),
+          ]
+        )
+      },
+      columns: ["before", "after", "", "mean diff.", "95 %", "median diff.", "p sign", "p Wilcoxon"],
+      dispensable: [5, 6, 4, 7])
+  }
+}
+
+/// The comparison as one JSON object on a line.
+package enum ComparisonJSON {
+  package static func line(_ comparison: SweepComparison) -> [UInt8] {
+    JSONText.document { json in
+      json.member("before", comparison.before)
+      json.member("after", comparison.after)
+      json.member("holds", encoding: comparison.gates.allSatisfy(\.holds))
+      json.member("gates", encoding: comparison.gates)
+      json.member("verdicts", encoding: comparison.verdicts)
+      json.member("differences", encoding: comparison.differences)
+      json.member("notes", encoding: comparison.notes)
+    }
+  }
+}

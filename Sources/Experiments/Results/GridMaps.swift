@@ -1,0 +1,95 @@
+import FaultlinePages
+import FaultlinePrimitives
+import FaultlineReports
+
+/// The points of a sweep's grid as heat maps: one of the share of failures, and one for each measure that differs
+/// between points.
+struct GridMaps {
+  private let points: [SweepSummary.Point]
+  /// The values of the varying keys, by point.
+  private let places: [[String: String]]
+  private let keys: [String]
+  static let most = 12
+
+  init(_ points: [SweepSummary.Point]) {
+    self.points = points
+    places = points.map { Self.settings($0.settings) }
+    keys = Set(places.flatMap(\.keys)).sorted()
+  }
+
+  /// Parses settings such as `a=1, b=[x, y]`. A value may contain commas.
+  static func settings(_ text: String) -> [String: String] {
+    var settings: [String: String] = [:]
+    var last: String?
+    for part in text.split(separator: ",", omittingEmptySubsequences: false) {
+      let trimmed = part.drop { $0 == " " }
+      if let equals = trimmed.firstIndex(of: "="),
+        trimmed[..<equals].allSatisfy({ $0.isLetter || $0.isNumber || "._-".contains($0) })
+      {
+        last = String(trimmed[..<equals])
+        settings[last!] = String(trimmed[trimmed.index(after: equals)...])
+      } else if let last {
+        settings[last]! += "," + part
+      }
+    }
+    return settings
+  }
+
+  func write(into html: inout Markup) {
+    html.element("h3", "The grid")
+    html += "<div class=\"maps\">\n"
+    map(&html, "share that failed", unit: "%", points.map { $0.failing.value * 100 })
+    let measures = points.flatMap(\.figures).grouped(by: \.name).map { name, figures in
+      (
+        name: name, unit: figures[0].unit,
+        values: points.map { point in point.figures.first { $0.name == name }?[.p50].value }
+      )
+    }
+    let differing = measures.filter { measure in
+      let values = measure.values.compactMap(\.self)
+      guard let low = values.min(), let high = values.max() else { return false }
+      return high - low > 0.01 * max(abs(low), abs(high))
+    }.filter { !$0.name.hasSuffix(".mean") && !$0.name.hasSuffix(".p90") && !$0.name.hasSuffix(".p95") }
+    for measure in differing.prefix(Self.most) {
+      map(&html, "\(measure.name.inWords), median", unit: measure.unit, measure.values)
+    }
+    html += "</div>\n"
+    let left = differing.count - Self.most
+    if left > 0 { html.note("\(left) more measures differ among the points; they are in the charts below.") }
+  }
+
+  private func map(_ html: inout Markup, _ title: String, unit: String, _ values: [Double?]) {
+    let known = values.compactMap(\.self)
+    let (low, high) = (known.min() ?? 0, known.max() ?? 0)
+    let columns = keys.count > 1 ? distinct(keys[1]) : [""]
+    html +=
+      "<div class=\"scroll\"><table class=\"map\"><caption>\(title)</caption><thead><tr><th>\(keys.first ?? "")</th>"
+    for column in columns { html += "<th>\(column.isEmpty ? "" : "\(keys[1])=\(column)")</th>" }
+    html += "</tr></thead><tbody>\n"
+    for row in distinct(keys.first ?? "") {
+      html += "<tr><th>\(row)</th>"
+      for column in columns {
+        html += "<td>"
+        // With more than two keys several points share a cell.
+        for (place, value) in values.enumerated() where isThere(place, row, column) {
+          guard let value else { continue }
+          let share = high > low ? (value - low) / (high - low) : 0
+          let rest = keys.dropFirst(2).compactMap { key in places[place][key].map { "\(key)=\($0)" } }
+          let others = rest.isEmpty ? "" : " (\(rest.joined(separator: ", ")))"
+          html += "<span class=\"cell\" style=\"--share:\(Int((share * 100).rounded()))%\">"
+          html += "\(HumanFormat.figure(value, unit: unit))\(others)</span>"
+        }
+        html += "</td>"
+      }
+      html += "</tr>\n"
+    }
+    html += "</tbody></table></div>\n"
+  }
+
+  private func isThere(_ place: Int, _ row: String, _ column: String) -> Bool {
+    guard let first = keys.first else { return true }
+    return places[place][first] ?? "" == row && (keys.count < 2 || places[place][keys[1]] ?? "" == column)
+  }
+
+  private func distinct(_ key: String) -> [String] { places.map { $0[key] ?? "" }.distinct }
+}

@@ -1,0 +1,42 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import Foundation
+
+/// Estimates with 95 % confidence intervals, for all seeds, from those that were run.
+package enum Intervals {
+  package static let confidence = 0.95
+
+  /// The interval of a mean, by Student's t. It is too narrow for a few very skewed values.
+  ///
+  /// - Parameter values: at least one; a single value has no interval.
+  package static func mean(_ values: [Double]) -> Estimate {
+    let n = Double(values.count)
+    let mean = values.reduce(0, +) / n
+    guard values.count > 1 else { return Estimate(value: mean, low: nil, high: nil) }
+    let variance = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / (n - 1)
+    let half = StudentT.quantile(confidence: confidence, freedom: n - 1) * (variance / n).squareRoot()
+    return Estimate(value: mean, low: mean - half, high: mean + half)
+  }
+
+  /// The interval of a percentile, by order statistics. Its bounds are two of the values, and it holds for every
+  /// distribution. A bound is nil if no value is far enough out.
+  ///
+  /// - Parameter sorted: ascending, at least one.
+  package static func percentile(_ percent: Int, sorted: [Double]) -> Estimate {
+    let (low, high) = ranks(percent, of: sorted.count)
+    return Estimate(
+      value: sorted.percentile(percent), low: low.map { sorted[$0 - 1] }, high: high.map { sorted[$0 - 1] })
+  }
+
+  /// The ranks of the lower and the upper bound, counted from 1. With X for the number of values below the percentile,
+  /// they are the greatest rank r with P(X < r) ≤ 2.5 %, and the least with P(X ≥ r) ≤ 2.5 %. A rank is nil if there is
+  /// no such value.
+  package static func ranks(_ percent: Int, of n: Int) -> (low: Int?, high: Int?) {
+    let (q, tail) = (Double(percent) / 100, (1 - confidence) / 2)
+    let counts = 0..<(n + 1)
+    let low = counts.partitioningIndex { Binomial.cumulative($0, trials: n, probability: q) > tail }
+    let high = counts.partitioningIndex { 1 - Binomial.cumulative($0, trials: n, probability: q) <= tail } + 1
+    return (low >= 1 ? low : nil, high <= n ? high : nil)
+  }
+}

@@ -1,0 +1,91 @@
+import FaultlinePrimitives
+import FaultlineReports
+
+/// A table of a sweep in the form that papers use: one row for each grid point, one column for each chosen measure.
+package struct MeasureTable {
+  package struct Row {
+    package var scenario: String
+    package var settings: String
+    package var seeds: Int
+    /// In the order of `measures`; nil if nothing was observed.
+    package var figures: [SweepSummary.Figure?]
+  }
+
+  /// `availability`, or `client_latency.p99`.
+  package let measures: [String]
+  package let rows: [Row]
+
+  /// - Parameter measures: names such as `availability` or `client_latency.p99`. If a measure has several observations
+  ///   per run and no statistic is named, the median is used.
+  package init(_ summary: SweepSummary, measures: [String]) {
+    let points = summary.points.filter { $0.runs > 0 }
+    let measures = measures.map { name in
+      let isDistribution = points.contains { point in
+        point.figures.contains { $0.measure == name && $0.statistic != "value" }
+      }
+      return isDistribution ? name + ".p50" : name
+    }
+    self.measures = measures
+    rows = points.map { point in
+      Row(
+        scenario: point.scenario, settings: point.settings, seeds: point.runs,
+        figures: measures.map { name in
+          // If every run of a point had just one observation, the point has that value only, and no percentiles.
+          point.figures.first { $0.name == name }
+            ?? point.figures.first { $0.statistic == "value" && name.hasPrefix($0.measure + ".") }
+        })
+    }
+  }
+
+  /// The table in Markdown, aligned so that it is readable as plain text: the mean over the seeds with its 95 %
+  /// confidence interval.
+  package var markdown: String {
+    let isNamed = Set(rows.map(\.scenario)).count > 1
+    let heads = (isNamed ? ["scenario"] : []) + ["settings", "seeds"] + measures.map { "\($0), mean ± 95 %" }
+    let lines = rows.map { row in
+      (isNamed ? [row.scenario] : []) + [row.settings.isEmpty ? "–" : row.settings, "\(row.seeds)"]
+        + row.figures.map { Self.text($0, of: row.seeds) }
+    }.map { $0.map(Self.cell) }
+    let texts = isNamed ? 2 : 1
+    let widths = heads.indices.map { column in
+      ([heads[column]] + lines.map { $0[column] }).map(TerminalText.columns).max()!
+    }
+    func line(_ cells: [String]) -> String {
+      "| "
+        + cells.enumerated().map { column, cell in
+          column < texts ? TerminalText.left(cell, widths[column]) : TerminalText.right(cell, widths[column])
+        }.joined(separator: " | ") + " |\n"
+    }
+    let rule = widths.enumerated().map { column, width in
+      String(repeating: "-", count: width + 1) + (column < texts ? "-" : ":")
+    }
+    return line(heads) + "|\(rule.joined(separator: "|"))|\n" + lines.map(line).joined()
+  }
+
+  /// The cells of a CSV file in full precision, with four columns for each measure.
+  package var cells: [[String]] {
+    let heads =
+      ["scenario", "settings", "seeds"] + measures.flatMap { [$0, "\($0)_low95", "\($0)_high95", "\($0)_seeds"] }
+    return [heads]
+      + rows.map { row in
+        [row.scenario, row.settings, "\(row.seeds)"]
+          + row.figures.flatMap { figure in
+            [figure?[.mean].value, figure?[.mean].low, figure?[.mean].high].map { $0.map { "\($0)" } ?? "" }
+              + ["\(figure?.runs ?? 0)"]
+          }
+      }
+  }
+
+  /// Adds the number of seeds behind the mean if other seeds observed nothing.
+  private static func text(_ figure: SweepSummary.Figure?, of seeds: Int) -> String {
+    guard let figure else { return "–" }
+    let mean = figure[.mean]
+    let range = mean.high.map { " ± \(HumanFormat.figure($0 - mean.value, unit: figure.unit))" } ?? ""
+    return HumanFormat.figure(mean.value, unit: figure.unit) + range
+      + (figure.runs < seeds ? " (\(figure.runs) of \(seeds))" : "")
+  }
+
+  private static func cell(_ text: String) -> String {
+    TerminalText.harmless(String(text.map { $0 == "\u{A0}" ? " " : $0 })).replacing("|", with: "\\|")
+  }
+}

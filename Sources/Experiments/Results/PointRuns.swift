@@ -1,0 +1,93 @@
+import FaultlineOutcomes
+import FaultlineReports
+import GRDB
+
+/// The runs at one point of a set, in an open database.
+struct PointRuns {
+  let database: Database
+  let set: Int64
+  let point: Int
+
+  /// - Parameters:
+  ///   - table: a table with rows that belong to runs.
+  ///   - rest: the clauses after `WHERE`.
+  func select(_ columns: String, joining table: String? = nil, _ rest: String) throws -> RowCursor {
+    let join = table.map { " JOIN \($0) ON run = id" } ?? ""
+    return try Row.fetchCursor(
+      database, sql: "SELECT \(columns) FROM runs\(join) WHERE set_id = ? AND point = ? \(rest)",
+      arguments: [set, point])
+  }
+
+  // MARK: Measures
+
+  /// The values of one measure: for each statistic one for each seed, in the order of the seeds.
+  struct Observed {
+    var unit = ""
+    /// Whether any seed had several observations.
+    var isDistribution = false
+    var seeds: [Int64] = []
+    var values: [[Double]] = Array(repeating: [], count: Statistic.allCases.count)
+  }
+
+  /// All measures, ordered by name.
+  func observations() throws -> [(name: String, observed: Observed)] {
+    var observed: [String: Observed] = [:]
+    let columns = "seed, name, unit, count, \(ResultSchema.statistics)"
+    let rows = try select(columns, joining: "measures", "ORDER BY seed")
+    while let row = try rows.next() {
+      let name: String = row[1]
+      let count: Int64 = row[3]
+      guard count > 0 else { continue }
+      observed[name, default: Observed()].seeds.append(row[0])
+      observed[name]!.unit = row[2]
+      if count > 1 { observed[name]!.isDistribution = true }
+      for index in Statistic.allCases.indices { observed[name]!.values[index].append(row[4 + index]) }
+    }
+    return observed.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+  }
+
+  func figures() throws -> [SweepSummary.Figure] {
+    try observations().flatMap { name, observed in
+      (observed.isDistribution ? Statistic.allCases : [.mean]).map { statistic in
+        let values = observed.values[statistic.index]
+        let sorted = values.sorted()
+        return SweepSummary.Figure(
+          measure: name, statistic: observed.isDistribution ? statistic.rawValue : "value", unit: observed.unit,
+          runs: values.count,
+          values: Statistic.allCases.map { statistic in
+            switch statistic {
+            case .mean: Intervals.mean(values)
+            case .max: Estimate(value: sorted.percentile(100), low: nil, high: nil)
+            default: Intervals.percentile(statistic.percent!, sorted: sorted)
+            }
+          })
+      }
+    }
+  }
+
+  // MARK: Expectations, faults, marks
+
+  func expectations() throws -> [SweepSummary.Expectation] {
+    let counts = ["held", "violated", "inconclusive"].map { "sum(expectations.verdict = '\($0)')" }
+    let columns = "name, \(counts.joined(separator: ", "))"
+    let rows = try select(columns, joining: "expectations", "GROUP BY place, name ORDER BY place, name")
+    return try Array(
+      rows.map { row in
+        let (held, violated, inconclusive): (Int, Int, Int) = (row[1], row[2], row[3])
+        return SweepSummary.Expectation(
+          name: row[0], held: held, violated: violated, inconclusive: inconclusive,
+          violatedShare: .share(violated, of: held + violated))
+      })
+  }
+
+  func faults() throws -> [SweepSummary.Fault] {
+    let columns = "name, sum(bit), count(*), max(timed)"
+    let rows = try select(columns, joining: "faults", "GROUP BY place, name ORDER BY place, name")
+    return try Array(rows.map { SweepSummary.Fault(name: $0[0], timed: $0[3], bit: $0[1], runs: $0[2]) })
+  }
+
+  func marks(runs: Int) throws -> [SweepSummary.Mark] {
+    let rows = try select("name, sum(count > 0), sum(count)", joining: "marks", "GROUP BY name ORDER BY name")
+    return try Array(rows.map { SweepSummary.Mark(name: $0[0], seen: $0[1], runs: runs, times: $0[2]) })
+  }
+}

@@ -1,0 +1,100 @@
+import FaultlineOutcomes
+import GRDB
+
+extension Verdict: DatabaseValueConvertible {}
+
+/// The valid contents of each column. SQLite accepts a text in an integer column, and a file may come from an untrusted
+/// source. All contents are checked once, when a file is opened, so that code that reads rows can rely on their types
+/// and ranges.
+extension ResultSchema {
+  enum Content {
+    case text, optionalText
+    /// An integer from 0.
+    case count
+    case flag
+    /// Finite, and small enough to be shown as an integer.
+    case figure
+    case word([String])
+
+    /// The condition in SQL. It is either true or false for every value of the column, also for NULL.
+    func condition(_ column: String) -> String {
+      switch self {
+      case .text: "typeof(\(column)) = 'text'"
+      case .optionalText: "typeof(\(column)) IN ('text', 'null')"
+      case .count: "typeof(\(column)) = 'integer' AND \(column) >= 0"
+      case .flag: "typeof(\(column)) = 'integer' AND \(column) IN (0, 1)"
+      case .figure: "typeof(\(column)) = 'real' AND \(column) BETWEEN -9e18 AND 9e18"
+      case .word(let words):
+        "typeof(\(column)) = 'text' AND \(column) IN (\(words.map { "'\($0)'" }.joined(separator: ", ")))"
+      }
+    }
+
+    var type: String {
+      switch self {
+      case .text, .optionalText, .word: "TEXT"
+      case .count, .flag: "INTEGER"
+      case .figure: "REAL"
+      }
+    }
+
+    var expected: String {
+      switch self {
+      case .text: "a text"
+      case .optionalText: "a text or nothing"
+      case .count: "a whole number from 0"
+      case .flag: "0 or 1"
+      case .figure: "a number below 9e18"
+      case .word(let words): words.joined(separator: ", ")
+      }
+    }
+  }
+
+  static let contents: [(table: String, columns: [(name: String, content: Content)])] =
+    [
+      ("info", [("name", .text), ("value", .text)]),
+      (
+        "sets",
+        [
+          ("id", .count), ("scenario", .text), ("path", .text), ("text", .text), ("version", .text),
+          ("build", .text),
+          ("first_seed", .count), ("last_seed", .count),
+        ]
+      ),
+      ("points", [("set_id", .count), ("point", .count), ("settings", .text), ("command", .text)]),
+      (
+        "runs",
+        [
+          ("id", .count), ("set_id", .count), ("point", .count), ("seed", .count),
+          ("verdict", .word(Verdict.allCases.map(\.rawValue))), ("digest", .text), ("events", .count),
+          ("virtual_ns", .count), ("cpu_ns", .count), ("wall_ns", .count), ("fingerprint", .optionalText),
+          ("sentence", .optionalText),
+        ]
+      ),
+    ] + parts.map { ($0.name, [("run", .count)] + $0.columns) }
+
+  /// Describes the first invalid value, or the first row that refers to a missing one. Returns nil if everything is
+  /// valid.
+  static func damage(in database: Database) throws -> String? {
+    for (table, columns) in contents {
+      guard try database.tableExists(table) else { return "there is no table \(table); expected one" }
+      let cases = columns.map { name, content in
+        "WHEN NOT (\(content.condition(name))) THEN "
+          + "'\(table).\(name) holds ' || substr(quote(\(name)), 1, 60) || '; expected \(content.expected)'"
+      }
+      let found = try String.fetchOne(
+        database,
+        sql: """
+          SELECT damage FROM (SELECT CASE \(cases.joined(separator: "\n")) END AS damage FROM \(table))
+          WHERE damage IS NOT NULL LIMIT 1
+          """)
+      if let found { return found }
+    }
+    let gaps = "SELECT set_id FROM points GROUP BY set_id HAVING min(point) <> 0 OR max(point) <> count(*) - 1"
+    if try Int64.fetchOne(database, sql: gaps) != nil { return "points are missing; expected them numbered from 0" }
+    if let row = try Row.fetchOne(database, sql: "PRAGMA foreign_key_check") {
+      let (child, parent): (String?, String?) = (row[0], row[2])
+      return "a row of \(child ?? "") belongs to none of \(parent ?? ""); expected all rows that it needs"
+    }
+    return nil
+  }
+}

@@ -1,0 +1,151 @@
+import FaultlineOutcomes
+import Foundation
+import GRDB
+
+/// Exports the tables as CSV for other tools: `runs.csv` with a line for each seed, `faults.csv`, `effects.csv`,
+/// `expectations.csv`, `marks.csv`, and `costs.csv` with the values that depend on the machine. For the same seeds, all
+/// files but the last are identical to the byte, no matter where and in how many parts the seeds ran.
+extension ResultSet {
+  /// - Parameter take: called with the name of a file and its next lines.
+  package func export(_ take: (String, [UInt8]) throws(ResultError) -> Void) throws(ResultError) {
+    let sets = try sets()
+    let columns = try read { database in
+      try Row.fetchAll(database, sql: "SELECT name, max(unit) FROM measures GROUP BY name ORDER BY name").map {
+        Columns(name: $0[0], unit: $0[1])
+      }
+    }
+    try take("runs.csv", Self.line(Self.keys + Self.facts + columns.flatMap(\.titles)))
+    for list in Self.lists { try take(list.file, Self.line(Self.keys + list.columns)) }
+    for (id, set) in sets {
+      for number in set.points.indices {
+        let key = [set.scenario, set.points[number].settings]
+        try exportRuns(id, number, key, columns, take)
+        for list in Self.lists { try exportRows(list, id, number, key, take) }
+      }
+    }
+  }
+
+  private static let keys = ["scenario", "settings", "seed"]
+  private static let facts = ["verdict", "digest", "events", "virtual_ns", "fingerprint", "sentence"]
+
+  private struct List {
+    let file: String
+    /// A table with rows that belong to runs; nil for columns of `runs`.
+    var table: String?
+    let columns: [String]
+    var keys: [String] = []
+  }
+
+  /// All tables of `ResultSchema.parts` but the measures, which are columns of `runs.csv`.
+  private static let lists =
+    ResultSchema.parts.dropFirst().map {
+      List(file: "\($0.name).csv", table: $0.name, columns: $0.columns.map(\.name), keys: $0.keys)
+    } + [List(file: "costs.csv", columns: ["cpu_ns", "wall_ns"])]
+
+  // MARK: Runs
+
+  private struct Columns {
+    let name: String
+    let unit: String
+
+    /// The names of the columns. They contain the unit, so that each column has one type and one meaning.
+    var titles: [String] {
+      let suffix = unit == "ns" ? "_ns" : unit == "%" ? "_percent" : ""
+      return ["\(name)_count"] + Statistic.allCases.map { "\(name)_\($0)\(suffix)" }
+    }
+  }
+
+  private func exportRuns(
+    _ set: Int64, _ point: Int, _ key: [String], _ columns: [Columns],
+    _ take: (String, [UInt8]) throws(ResultError) -> Void
+  ) throws(ResultError) {
+    var lines: [UInt8] = []
+    // Names that differ in SQLite may be equal in Swift, which compares characters and not bytes.
+    let places = Dictionary(columns.enumerated().map { ($0.element.name, $0.offset) }) { first, _ in first }
+    try read { database in
+      let measures = try database.cachedStatement(
+        sql: "SELECT name, count, \(ResultSchema.statistics) FROM measures WHERE run = ? ORDER BY name")
+      let runs = try PointRuns(database: database, set: set, point: point)
+        .select((["seed"] + Self.facts + ["id"]).joined(separator: ", "), "ORDER BY seed")
+      while let run = try runs.next() {
+        var fields = key + (0..<7).map { Self.text(run[$0]) }
+        var figures = [[String]](
+          repeating: [String](repeating: "", count: Statistic.allCases.count + 1), count: columns.count)
+        let rows = try Row.fetchCursor(measures, arguments: [run[7] as Int64])
+        while let row = try rows.next() {
+          guard let place = places[row[0] as String] else { continue }
+          figures[place][0] = "\(row[1] as Int64)"
+          let unit = columns[place].unit
+          for (index, statistic) in Statistic.allCases.enumerated() {
+            // A mean may be a fraction even for counts.
+            let isWhole = unit == "ns" || unit == "1" && statistic != .mean
+            figures[place][index + 1] = Self.number(row[2 + index], isWhole: isWhole)
+          }
+        }
+        fields += figures.flatMap { $0 }
+        lines += Self.line(fields)
+      }
+    }
+    try take("runs.csv", lines)
+  }
+
+  private func exportRows(
+    _ list: List, _ set: Int64, _ point: Int, _ key: [String],
+    _ take: (String, [UInt8]) throws(ResultError) -> Void
+  ) throws(ResultError) {
+    func names(_ columns: [String]) -> String {
+      (["seed"] + columns.map { "\(list.table ?? "runs").\($0)" }).joined(separator: ", ")
+    }
+    var lines: [UInt8] = []
+    try read { database in
+      let rows = try PointRuns(database: database, set: set, point: point)
+        .select(names(list.columns), joining: list.table, "ORDER BY \(names(list.keys))")
+      while let row = try rows.next() {
+        lines += Self.line(key + (0..<row.count).map { Self.text(row[$0]) })
+      }
+    }
+    try take(list.file, lines)
+  }
+
+  // MARK: Fields
+
+  private static func text(_ value: DatabaseValue) -> String {
+    switch value.storage {
+    case .null, .blob: ""
+    case .int64(let number): "\(number)"
+    case .double(let number): "\(number)"
+    case .string(let text): text
+    }
+  }
+
+  /// Durations and counts are written as whole numbers, so that every reader infers the same type for a column.
+  private static func number(_ value: Double, isWhole: Bool) -> String {
+    isWhole ? "\(Int64(value.rounded()))" : "\(value)"
+  }
+
+  /// Whether a spreadsheet would take the cell for a formula. Names may come from untrusted scenarios, and OWASP
+  /// recommends to put an apostrophe in front of such cells. Numbers stay as they are.
+  private static func isFormula(_ field: String) -> Bool {
+    guard let first = field.utf8.first, "=+-@\t\r".utf8.contains(first) else { return false }
+    return Double(field) == nil
+  }
+
+  private static func quoted(_ field: String) -> String {
+    let field = isFormula(field) ? "'" + field : field
+    let special: [UInt8] = [UInt8(ascii: "\""), UInt8(ascii: ","), UInt8(ascii: "\n"), UInt8(ascii: "\r")]
+    guard field.utf8.contains(where: special.contains) else { return field }
+    let parts = field.split(separator: "\"", omittingEmptySubsequences: false)
+    return "\"" + parts.joined(separator: "\"\"") + "\""
+  }
+
+  /// A line as in RFC 4180, except that it ends with a newline only.
+  package static func line(_ fields: [String]) -> [UInt8] {
+    var line: [UInt8] = []
+    for (number, field) in fields.enumerated() {
+      if number > 0 { line.append(UInt8(ascii: ",")) }
+      line.append(contentsOf: quoted(field).utf8)
+    }
+    line.append(UInt8(ascii: "\n"))
+    return line
+  }
+}

@@ -1,0 +1,155 @@
+import FaultlineReports
+import GRDB
+
+/// What a sweep runs of one scenario. Stored results are valid only for the same plan.
+package struct PlannedSet: Hashable, Sendable {
+  package struct Point: Hashable, Sendable {
+    package var settings: String
+    /// The command that repeats a run at this point, without its `--seed`.
+    package var command: String
+
+    package init(settings: String, command: String) {
+      self.settings = settings
+      self.command = command
+    }
+  }
+
+  package var scenario: String
+  package var path: String
+  /// The scenario as canonical YAML, without its seeds.
+  package var text: String
+  package var version: String
+  /// Identifies the program's executable, because two builds may have the same version.
+  package var build: String
+  package var seeds: ClosedRange<Int64>
+  package var points: [Point]
+
+  package init(
+    scenario: String, path: String, text: String, version: String, build: String, seeds: ClosedRange<Int64>,
+    points: [Point]
+  ) {
+    self.scenario = scenario
+    self.path = path
+    self.text = text
+    self.version = version
+    self.build = build
+    self.seeds = seeds
+    self.points = points
+  }
+}
+
+extension ResultSet {
+  /// Adds a plan to the result set. If the scenario is already there, only adds the seeds.
+  ///
+  /// - Returns: the id of the set.
+  /// - Throws: `ResultError` if the folder holds a scenario of this name with different contents, or from another
+  ///   version or build.
+  package func enter(_ plan: PlannedSet) throws(ResultError) -> Int64 {
+    if let (id, found) = try sets().first(where: { $0.set.scenario == plan.scenario }) {
+      if let reason = found.difference(from: plan) {
+        throw .bad(path: folder, "\(reason); give the sweep another folder with --out")
+      }
+      try write { database in
+        var seeds = try Self.seeds(of: found, database)
+        seeds.insert(plan.seeds)
+        try Self.keep(seeds, of: id, plan.scenario, database)
+      }
+      return id
+    }
+    return try write { try Self.insert(plan, $0) }
+  }
+
+  static func insert(_ plan: PlannedSet, _ database: Database) throws -> Int64 {
+    try database.execute(
+      sql: """
+        INSERT INTO sets (scenario, path, text, version, build, first_seed, last_seed) VALUES (?, ?, ?, ?, ?, ?, ?)
+        """,
+      arguments: [
+        plan.scenario, plan.path, plan.text, plan.version, plan.build, plan.seeds.lowerBound, plan.seeds.upperBound,
+      ])
+    let id = database.lastInsertedRowID
+    for (number, point) in plan.points.enumerated() {
+      try database.execute(
+        sql: "INSERT INTO points (set_id, point, settings, command) VALUES (?, ?, ?, ?)",
+        arguments: [id, number, point.settings, point.command])
+    }
+    return id
+  }
+
+  /// All sets, ordered by scenario.
+  package func sets() throws(ResultError) -> [(id: Int64, set: PlannedSet)] {
+    try read { database in
+      try Row.fetchAll(database, sql: "SELECT * FROM sets ORDER BY scenario").map { row in
+        let id: Int64 = row["id"]
+        let points = try Row.fetchAll(
+          database, sql: "SELECT settings, command FROM points WHERE set_id = ? ORDER BY point", arguments: [id]
+        ).map { PlannedSet.Point(settings: $0["settings"], command: $0["command"]) }
+        if let strange = points.first(where: { !$0.command.isOwnCommand }) {
+          throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "found the command \(strange.command)")
+        }
+        let (low, high): (Int64, Int64) = (row["first_seed"], row["last_seed"])
+        guard low <= high else {
+          throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "seeds \(low)..\(high)")
+        }
+        return (
+          id,
+          PlannedSet(
+            scenario: row["scenario"], path: row["path"], text: row["text"], version: row["version"],
+            build: row["build"], seeds: low...high, points: points)
+        )
+      }
+    }
+  }
+
+  /// The seeds that already have a result, for each point.
+  package func finished(_ set: Int64, points: Int) throws(ResultError) -> [Set<Int64>] {
+    try read { database in
+      var finished = [Set<Int64>](repeating: [], count: points)
+      let rows = try Row.fetchCursor(
+        database, sql: "SELECT point, seed FROM runs WHERE set_id = ?", arguments: [set])
+      while let row = try rows.next() {
+        let point: Int = row[0]
+        if finished.indices.contains(point) { finished[point].insert(row[1]) }
+      }
+      return finished
+    }
+  }
+
+  /// Deletes the results of seeds that crashed, hung or ran out of memory, so that they run again.
+  ///
+  /// - Returns: the number of deleted results.
+  package func forgetUnfinished(_ set: Int64) throws(ResultError) -> Int {
+    try write { database in
+      try database.execute(
+        sql: "DELETE FROM runs WHERE set_id = ? AND verdict IN ('crashed', 'hung', 'out_of_memory')",
+        arguments: [set])
+      return database.changesCount
+    }
+  }
+}
+
+extension PlannedSet {
+  /// Why results of one plan are not valid for the other; nil if they are.
+  package func difference(from other: PlannedSet) -> String? {
+    if text != other.text { return "holds another '\(scenario)': \(Self.firstDifference(text, other.text))" }
+    if version != other.version {
+      return "holds '\(scenario)' as version \(version) ran it, and this is version \(other.version)"
+    }
+    if build != other.build {
+      return "holds '\(scenario)' as build \(build) of version \(version) ran it, and this is build \(other.build)"
+    }
+    return nil
+  }
+
+  /// Describes the first line that differs.
+  private static func firstDifference(_ one: String, _ other: String) -> String {
+    let lines = one.split(separator: "\n", omittingEmptySubsequences: false)
+    let others = other.split(separator: "\n", omittingEmptySubsequences: false)
+    for index in 0..<max(lines.count, others.count) {
+      let found = index < lines.count ? lines[index].trimmingPrefix { $0 == " " } : "nothing"
+      let given = index < others.count ? others[index].trimmingPrefix { $0 == " " } : "nothing"
+      if found != given { return "there it says \(found), here \(given)" }
+    }
+    return "the texts differ"
+  }
+}

@@ -1,0 +1,54 @@
+import FaultlineReports
+import GRDB
+
+/// A set of seeds. Its text lists ranges that neither overlap nor adjoin: `1..10 51..60`.
+struct SeedRanges: Hashable {
+  /// Unsigned, so that the end of a range can be one more than the highest seed.
+  private var seeds = RangeSet<UInt64>()
+
+  /// Ascending.
+  var ranges: [ClosedRange<Int64>] { seeds.ranges.map { Int64($0.lowerBound)...Int64($0.upperBound - 1) } }
+
+  var text: String { ranges.map { "\($0.lowerBound)..\($0.upperBound)" }.joined(separator: " ") }
+
+  /// The number of seeds, or `Int.max` if it is larger.
+  var count: Int { ranges.flatMap { [Int($0.upperBound - $0.lowerBound), 1] }.clampedSum }
+
+  init(_ range: ClosedRange<Int64>) { insert(range) }
+
+  init?(text: String) {
+    for part in text.split(separator: " ") {
+      let ends = part.split(separator: ".").compactMap { Int64($0) }
+      guard ends.count == 2, 0 <= ends[0], ends[0] <= ends[1] else { return nil }
+      insert(ends[0]...ends[1])
+    }
+    if seeds.isEmpty { return nil }
+  }
+
+  mutating func insert(_ range: ClosedRange<Int64>) {
+    seeds.insert(contentsOf: UInt64(range.lowerBound)..<UInt64(range.upperBound) + 1)
+  }
+}
+
+extension ResultSet {
+  private static func key(_ scenario: String) -> String { "seeds of \(scenario)" }
+
+  /// The seeds that were requested for a scenario. Older result sets have no entry for them; there they range from the
+  /// first to the last seed of the set.
+  static func seeds(of set: PlannedSet, _ database: Database) throws -> SeedRanges {
+    let text = try String.fetchOne(
+      database, sql: "SELECT value FROM info WHERE name = ?", arguments: [key(set.scenario)])
+    guard let text else { return SeedRanges(set.seeds) }
+    guard let seeds = SeedRanges(text: text) else {
+      throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "found the seeds '\(text)'")
+    }
+    return seeds
+  }
+
+  static func keep(_ seeds: SeedRanges, of id: Int64, _ scenario: String, _ database: Database) throws {
+    try database.execute(
+      sql: "UPDATE sets SET first_seed = ?, last_seed = ? WHERE id = ?",
+      arguments: [seeds.ranges[0].lowerBound, seeds.ranges[seeds.ranges.count - 1].upperBound, id])
+    try database.execute(sql: "INSERT OR REPLACE INTO info VALUES (?, ?)", arguments: [key(scenario), seeds.text])
+  }
+}

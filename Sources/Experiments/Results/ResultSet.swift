@@ -1,0 +1,145 @@
+import FaultlineReports
+import Foundation
+import GRDB
+
+/// The results of a sweep: `DIR/results.sqlite`.
+package struct ResultSet: Sendable {
+  package let folder: String
+  let queue: DatabaseQueue
+
+  static let fileName = "results.sqlite"
+
+  package var path: String { Self.path(in: folder) }
+
+  static func path(in folder: String) -> String { (folder.hasSuffix("/") ? folder : folder + "/") + fileName }
+
+  // MARK: Opening
+
+  /// Opens an existing result set, after checking its complete contents.
+  ///
+  /// - Throws: `ResultError` if there is no file, if it is another database, or if it is damaged.
+  package static func open(_ folder: String, readOnly: Bool = true) throws(ResultError) -> ResultSet {
+    let path = path(in: folder)
+    guard FileManager.default.fileExists(atPath: folder) else {
+      throw .bad(path: folder, "there is no such folder; expected one that a sweep has written")
+    }
+    guard FileManager.default.fileExists(atPath: path) else {
+      throw .bad(path: folder, "holds no \(fileName); expected a folder that a sweep has written")
+    }
+    let set = ResultSet(folder: folder, queue: try connect(path, readOnly: readOnly))
+    try set.check()
+    return set
+  }
+
+  /// Opens the result set in a folder, or creates it if there is none yet.
+  package static func openOrCreate(_ folder: String) throws(ResultError) -> ResultSet {
+    do {
+      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    } catch {
+      throw .inputOutput(path: folder, "cannot make the folder: \(String(cString: strerror(errno)))")
+    }
+    let set = ResultSet(folder: folder, queue: try connect(path(in: folder), readOnly: false))
+    // A full disk or a kill before the first transaction leaves an empty file, which SQLite takes for a new database.
+    if try set.read(Self.isEmpty) { try set.write { try ResultSchema.create($0) } } else { try set.check() }
+    return set
+  }
+
+  private static func isEmpty(_ database: Database) throws -> Bool {
+    try Int.fetchOne(database, sql: "PRAGMA page_count") == 0
+  }
+
+  /// Whether a folder has results. An empty file does not count.
+  package static func exists(in folder: String) -> Bool {
+    let attributes = try? FileManager.default.attributesOfItem(atPath: path(in: folder))
+    return attributes.map { ($0[.size] as? Int) != 0 } ?? false
+  }
+
+  /// Whether a folder contains a file for results, even if it is empty.
+  package static func hasFile(in folder: String) -> Bool {
+    FileManager.default.fileExists(atPath: path(in: folder))
+  }
+
+  /// The number of runs in a folder, without checking their contents; nil if it has no results.
+  package static func count(in folder: String) -> Int? {
+    guard exists(in: folder), let queue = try? connect(path(in: folder), readOnly: true) else { return nil }
+    return try? queue.read { try Int.fetchOne($0, sql: "SELECT count(*) FROM runs") }
+  }
+
+  static func connect(_ path: String, readOnly: Bool) throws(ResultError) -> DatabaseQueue {
+    // A sweep that was killed may have left a journal. Rolling it back requires write access.
+    let readOnly = readOnly && !FileManager.default.fileExists(atPath: path + "-journal")
+    var configuration = Configuration()
+    configuration.readonly = readOnly
+    configuration.busyMode = .timeout(10)
+    configuration.prepareDatabase { database in
+      // SQLite recommends this for untrusted files: their views and triggers cannot call functions with side effects.
+      try database.execute(sql: "PRAGMA trusted_schema = OFF")
+      // The journal exists only during a transaction. At all other times there is a single file.
+      if !readOnly { try database.execute(sql: "PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL") }
+    }
+    do {
+      return try DatabaseQueue(path: path, configuration: configuration)
+    } catch {
+      throw failure(path, error)
+    }
+  }
+
+  private func check() throws(ResultError) {
+    guard try !read(Self.isEmpty) else {
+      throw .bad(path: path, "is an empty file; expected the results of a sweep")
+    }
+    let found = try read { database in
+      (
+        id: try Int.fetchOne(database, sql: "PRAGMA application_id") ?? 0,
+        format: try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+      )
+    }
+    guard found.id == ResultSchema.applicationID else {
+      throw .bad(path: path, "is a database of something else; expected the results of a sweep")
+    }
+    guard found.format == ResultSchema.format else {
+      throw .bad(
+        path: path, "has format \(found.format); expected \(ResultSchema.format), which this version reads")
+    }
+    let damage = try read { database -> String? in
+      let answer = try String.fetchOne(database, sql: "PRAGMA quick_check(1)") ?? "ok"
+      guard answer == "ok" else { return "\(answer); expected the results of a sweep, whole" }
+      return try ResultSchema.damage(in: database)
+    }
+    if let damage { throw .bad(path: path, "is damaged: \(damage)") }
+  }
+
+  // MARK: Access
+
+  func read<Value>(_ body: (Database) throws -> Value) throws(ResultError) -> Value {
+    do {
+      return try queue.read(body)
+    } catch {
+      throw Self.failure(path, error)
+    }
+  }
+
+  @discardableResult
+  func write<Value>(_ body: (Database) throws -> Value) throws(ResultError) -> Value {
+    do {
+      return try queue.write(body)
+    } catch {
+      throw Self.failure(path, error)
+    }
+  }
+
+  /// Damaged files are reported as bad input, and all other errors, such as a full disk, as input/output errors.
+  static func failure(_ path: String, _ error: any Error) -> ResultError {
+    if let error = error as? ResultError { return error }
+    guard let error = error as? DatabaseError else { return .bad(path: path, "is damaged: \(error)") }
+    let reason = error.message ?? "\(error.resultCode)"
+    switch error.resultCode {
+    case .SQLITE_NOTADB, .SQLITE_CORRUPT, .SQLITE_ERROR, .SQLITE_SCHEMA, .SQLITE_MISMATCH:
+      return .bad(path: path, "is damaged: \(reason); expected the results of a sweep, whole")
+    case .SQLITE_BUSY, .SQLITE_LOCKED:
+      return .inputOutput(path: path, "is in use by another process")
+    default:
+      return .inputOutput(path: path, "cannot be read or written: \(reason)")
+    }
+  }
+}

@@ -1,0 +1,94 @@
+import FaultlineOutcomes
+import FaultlineReports
+
+/// A comparison of two result sets, seed by seed.
+package struct SweepComparison: Sendable {
+  package enum Change: String, Hashable, Sendable, Encodable { case worse, better, same }
+
+  /// The change of one statistic of a measure at one grid point.
+  package struct Difference: Hashable, Sendable, Encodable {
+    package var scenario: String
+    package var settings: String
+    package var measure: String
+    package var statistic: String
+    package var unit: String
+    /// The number of seeds for which both result sets have a value.
+    package var pairs: Int
+    package var before: Double
+    package var after: Double
+    /// The mean of the paired differences, after minus before; `median` is their median.
+    package var mean: Estimate
+    package var median: Estimate
+    /// The p-value of the sign test; `wilcoxon` is that of Wilcoxon's signed-rank test.
+    package var sign: Double
+    package var wilcoxon: Double
+    /// The p-value of Wilcoxon's test, adjusted for the number of tests (Holm).
+    package var adjusted: Double
+    package var change: Change
+
+    private enum CodingKeys: String, CodingKey {
+      case scenario, settings, measure, statistic, unit, pairs, before, after
+      case mean = "mean_difference"
+      case median = "median_difference"
+      case sign = "p_sign"
+      case wilcoxon = "p_wilcoxon"
+      case adjusted = "p_adjusted"
+      case change
+    }
+
+    /// `client_latency.p99`.
+    package var name: String { statistic == "value" ? measure : "\(measure).\(statistic)" }
+
+    /// The relative change, such as 0.05 for 5 % more; nil if the value before was zero.
+    package var relative: Double? { before == 0 ? nil : after / before - 1 }
+  }
+
+  /// How many seeds of a grid point have another verdict than before.
+  package struct Verdicts: Sendable, Encodable {
+    package var scenario: String
+    package var settings: String
+    package var pairs: Int
+    /// The number of seeds that fail now and did not before; `mended` is the number of those that no longer fail.
+    package var broken: Int
+    package var mended: Int
+    /// The p-value of McNemar's exact test.
+    package var chance: Double
+    /// The first seed that newly fails: what happened, and the command that reproduces it.
+    package var example: (seed: Int64, sentence: String, replay: String)?
+
+    private enum CodingKeys: String, CodingKey {
+      case scenario, settings, pairs
+      case broken = "newly_failing"
+      case mended = "no_longer_failing"
+      case chance = "p_mcnemar"
+    }
+  }
+
+  /// A threshold for a difference, and whether the comparison is within it.
+  package struct Gate: Hashable, Sendable, Encodable {
+    /// The threshold as the user gave it.
+    package var text: String
+    package var scenario: String
+    package var settings: String
+    package var holds: Bool
+    /// The finding, as a phrase.
+    package var detail: String
+
+    private enum CodingKeys: String, CodingKey {
+      case text = "threshold"
+      case scenario, settings, holds, detail
+    }
+  }
+
+  package var before: String
+  package var after: String
+  package var verdicts: [Verdicts]
+  package var differences: [Difference]
+  package var gates: [Gate] = []
+  /// Notes about grid points and seeds that only one of the two result sets has.
+  package var notes: [String] = []
+  /// A p-value to four decimals: `0.0312`, or `< 0.0001`.
+  package static func chance(_ value: Double) -> String {
+    value < 0.0001 ? "< 0.0001" : "\((value * 10_000).rounded() / 10_000)"
+  }
+}

@@ -1,0 +1,173 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+
+/// The summary of a result set, by grid point.
+package struct SweepSummary: Hashable, Sendable {
+  /// One statistic of one measure over the seeds in which it was observed.
+  package struct Figure: Hashable, Sendable {
+    /// `client_latency`.
+    package var measure: String
+    /// `p99`, or `value` if each run has a single value.
+    package var statistic: String
+    package var unit: String
+    /// The number of seeds in which it was observed.
+    package var runs: Int
+    /// By `Statistic.index`. The maximum has no bounds.
+    package var values: [Estimate]
+
+    package subscript(statistic: Statistic) -> Estimate { values[statistic.index] }
+
+    /// `client_latency.p99`.
+    package var name: String { statistic == "value" ? measure : "\(measure).\(statistic)" }
+  }
+
+  package struct Expectation: Hashable, Sendable, Encodable {
+    /// The name in the scenario's list. Expectations with the same name are separate entries.
+    package var name: String
+    package var held: Int
+    package var violated: Int
+    package var inconclusive: Int
+    /// The share of violations among the runs that are not inconclusive.
+    package var violatedShare: Estimate
+
+    private enum CodingKeys: String, CodingKey {
+      case name, held, violated, inconclusive
+      case violatedShare = "violated_share"
+    }
+  }
+
+  package struct Fault: Hashable, Sendable, Encodable {
+    package var name: String
+    package var timed: Bool
+    /// The number of seeds in which the fault had an effect.
+    package var bit: Int
+    package var runs: Int
+  }
+
+  package struct Mark: Hashable, Sendable, Encodable {
+    package var name: String
+    /// The number of seeds in which the event occurred.
+    package var seen: Int
+    package var runs: Int
+    package var times: Int
+  }
+
+  package struct Point: Hashable, Sendable {
+    package var scenario: String
+    /// `cluster.nodes=5, …`; empty if nothing varies.
+    package var settings: String
+    /// The number of seeds that were requested.
+    package var asked: Int
+    /// The number of seeds by verdict.
+    package var verdicts: [Verdict: Int]
+    package var virtualNS: Int64
+    package var events: Int64
+    package var figures: [Figure] = []
+    package var expectations: [Expectation] = []
+    package var faults: [Fault] = []
+    package var marks: [Mark] = []
+
+    package var runs: Int { verdicts.values.reduce(0, +) }
+    package var failing: Estimate { .share(verdicts.failing, of: runs) }
+  }
+
+  /// Seeds that failed in the same way.
+  package struct Group: Hashable, Sendable, Encodable {
+    package var scenario: String
+    package var verdict: Verdict
+    package var fingerprint: String
+    package var seeds: Int
+    /// The settings of the first of these seeds. The members below describe that seed too.
+    package var settings: String
+    package var seed: Int64
+    package var sentence: String
+    package var replay: String
+    package var digest = ""
+    /// The folder with the files of that seed, if they were kept.
+    package var artifacts: String?
+
+    private enum CodingKeys: String, CodingKey {
+      case scenario, verdict, fingerprint, seeds, settings
+      case seed = "first_seed"
+      case sentence, replay, artifacts
+    }
+  }
+
+  /// The values of one statistic of a measure, one for each seed in which it was observed.
+  package struct Distribution: Sendable {
+    package var scenario: String
+    package var settings: String
+    /// `client_latency.p99`.
+    package var name: String
+    package var unit: String
+    /// Ascending; at least one.
+    package var values: [Double]
+  }
+
+  package var version: String
+  package var points: [Point]
+  package var groups: [Group]
+  /// Whether the sweep that ends with this summary stopped early, so that its command continues it; nil if the results
+  /// are read later.
+  package var isStopped: Bool?
+
+  package var runs: Int { points.reduce(0) { $0 + $1.runs } }
+  package var asked: Int { points.map(\.asked).clampedSum }
+
+  /// The number of seeds by verdict.
+  package var verdicts: [Verdict: Int] { points.reduce(into: [:]) { $0.merge($1.verdicts, uniquingKeysWith: +) } }
+
+  /// The worst verdict of all seeds; nil if there are none. If a random fault never had an effect, or an expected rare
+  /// event never occurred, the result is inconclusive at best.
+  package var worst: Verdict? {
+    let found = verdicts.filter { $0.value > 0 }.keys.min()
+    return found == .pass && !(idleFaults.isEmpty && missedMarks.isEmpty) ? .inconclusive : found
+  }
+
+  /// The verdict on the whole sweep. As long as runs are missing, it is inconclusive at best.
+  package var verdict: Verdict { min(worst ?? .inconclusive, isComplete ? .pass : .inconclusive) }
+
+  /// Whether every requested run has a result. A sweep that did its part of the runs is complete too.
+  package var isComplete: Bool { isStopped == false || runs >= asked }
+
+  /// The names of the scenarios, in order.
+  package var scenarios: [String] { points.map(\.scenario).distinct }
+
+  /// `leader-crash`, or `3 scenarios`.
+  package var subject: String {
+    let names = scenarios
+    return names.count == 1 ? names[0] : HumanFormat.count(UInt64(names.count), "scenario")
+  }
+
+  /// The outcome of the runs, if there are any. Callers put it after `subject`: `failed in 4 of 200 runs`. It has no
+  /// full stop.
+  package var sentence: String {
+    let (failing, all) = (verdicts.failing, HumanFormat.count(UInt64(runs), "run"))
+    if failing > 0, failing == runs { return failing == 1 ? "failed" : "failed in all \(all)" }
+    if failing > 0 { return "failed in \(HumanFormat.count(UInt64(failing))) of \(all)" }
+    if worst == .inconclusive { return "broke nothing, but not all of its \(all) prove something" }
+    guard !isComplete else { return "passed all \(all)" }
+    let asked = HumanFormat.count(UInt64(self.asked), "run")
+    return "finished \(HumanFormat.count(UInt64(runs))) of \(asked), none of them failed"
+      + (isStopped == true ? "; run the same command again to continue" : "")
+  }
+
+  /// The exit code of the worst verdict, in the order 70, 3, 1, 2, 0.
+  package var exitCode: Int32 { worst?.exitCode ?? 2 }
+
+  /// The random faults that had no effect in any run, if there were at least ten runs.
+  package var idleFaults: [(scenario: String, fault: Fault)] {
+    points.flatMap { point in
+      point.faults.filter { !$0.timed && $0.bit == 0 && $0.runs >= 10 }.map { (point.scenario, $0) }
+    }
+  }
+
+  /// The expected rare events that never occurred, if there were at least 1,000 runs. Expected events are recorded even
+  /// if their count is zero.
+  package var missedMarks: [(scenario: String, mark: Mark)] {
+    points.flatMap { point in
+      point.marks.filter { $0.seen == 0 && $0.runs >= 1_000 }.map { (point.scenario, $0) }
+    }
+  }
+}

@@ -1,0 +1,137 @@
+import FaultlineLanguage
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+
+/// What an expectation can say besides its name.
+struct ExpectationTerms {
+  var within = Nanoseconds.zero
+  var operations = Scenario.Operations.all
+  var kinds: [String] = []
+  var budget = Scenario.standardSearch
+
+  private static let within = Key("within", \Self.within, .positiveDuration, "The maximum time.").required
+  static let operations = Key("of", \Self.operations, .word, "The client operations that count.").written {
+    $0.operations != .all
+  }
+
+  /// The expectations with terms, and what each expects.
+  static let maps: [(name: String, explanation: String, keys: Section<ExpectationTerms>)] = [
+    (
+      "linearizable", "The clients' operations are linearizable. The budget limits the search.",
+      Section("The limit of the search.", Self()) {
+        Key("budget", \.budget, .integer(1...1_000_000_000_000), "The maximum number of steps.").required
+      }
+    ),
+    (
+      "recovers", "The group serves reads and writes again within this time after the last fault has ended.",
+      Section("The time is counted from the end of the last fault.", Self()) {
+        within
+        operations
+      }
+    ),
+    (
+      "converges",
+      "Every live node knows every rumor, change or committed entry within this time after the last fault.",
+      Section("The time is counted from the end of the last fault.", Self()) { within }
+    ),
+    (
+      "heals", "Everything that faults of these kinds affect is served again within this time, during the fault.",
+      Section("The time is counted from the beginning of each fault.", Self()) {
+        Key("kinds", \.kinds, .kinds, "The kinds of faults.").required
+        within
+      }
+    ),
+  ]
+
+  /// The expectations that are a single word.
+  static let words: [(name: String, explanation: String, expectation: Scenario.Expectation)] = [
+    ("safety", "No invariant of the program is violated.", .safety),
+    ("linearizable", "The clients' operations are linearizable.", .linearizable(budget: Scenario.standardSearch)),
+    ("read_your_writes", "A client's read reflects all its completed writes.", .readYourWrites),
+    ("monotonic_reads", "A client never reads an older state than it has read before.", .monotonicReads),
+    ("monotonic_writes", "A client's writes take effect in the order in which it made them.", .monotonicWrites),
+    ("committed_reads", "Every read, even a stale one, returns a committed state.", .committedReads),
+  ]
+
+  static let names =
+    words.map(\.name) + maps.map(\.name).filter { name in !words.contains { $0.name == name } } + [
+      "measure", "sometimes",
+    ]
+
+  /// An expectation as it is written in a scenario.
+  static func text(_ expectation: Scenario.Expectation) -> String {
+    func text(_ name: String, _ terms: ExpectationTerms) -> String {
+      "{\(name): \(Spelling.map(maps.first { $0.name == name }!.keys.write(terms)))}"
+    }
+    switch expectation {
+    case .linearizable(let budget): return text("linearizable", Self(budget: budget))
+    case .recovers(let within, let operations):
+      return text("recovers", Self(within: within, operations: operations))
+    case .converges(let within): return text("converges", Self(within: within))
+    case .heals(let kinds, let within): return text("heals", Self(within: within, kinds: kinds))
+    case .sometimes(let marks): return "{sometimes: \(Spelling.list(marks.map(\.name)))}"
+    case .measure(let bound):
+      let value =
+        switch bound.bound {
+        case .count(let count): "\(count)"
+        case .duration(let duration): Units.text(duration)
+        case .share(let share): Units.text(share)
+        }
+      let of = operations.write(Self(operations: bound.operations)).map { [("of", $0)] } ?? []
+      return Spelling.map(
+        [("measure", "\(bound.measure.name).\(bound.statistic.rawValue)")] + of + [
+          (bound.direction.rawValue, value)
+        ])
+    default: return words.first { $0.expectation == expectation }!.name
+    }
+  }
+}
+
+extension Format<[String]> {
+  fileprivate static let kinds = Format(
+    read: { field throws(ScenarioError) in
+      var kinds: [String] = []
+      for element in try field.oneOrMore("kinds of faults, such as [crash, load]") {
+        let kind = try element.word(of: Grammar.actions)
+        guard !kinds.contains(kind) else { throw element.error("'\(kind)' is there twice; expected it once") }
+        kinds.append(kind)
+      }
+      return kinds
+    }, write: Spelling.list,
+    schema: ["type": "array", "minItems": 1, "items": ["enum": .words(Grammar.actions)]])
+}
+
+// MARK: - For editors
+
+extension ScenarioSchema {
+  static var expectation: SchemaValue {
+    let words = ExpectationTerms.words.map {
+      ["const": .text($0.name), "description": .text($0.explanation)] as SchemaValue
+    }
+    let maps = ExpectationTerms.maps.map { map($0.explanation, required: [$0.name], [($0.name, $0.keys.schema)]) }
+    let mark: SchemaValue = ["enum": .words(Scenario.marks.map(\.name))]
+    let sometimes = map(
+      "Rare events that must each occur with at least one seed. This is only checked from 1,000 seeds on.",
+      required: ["sometimes"], [("sometimes", ["anyOf": [mark, ["type": "array", "minItems": 1, "items": mark]]])])
+    return ["anyOf": .list(words + maps + [measure, sometimes])]
+  }
+
+  private static var measure: SchemaValue {
+    let bound: SchemaValue = [
+      "anyOf": [["type": "integer", "minimum": 0], reference("duration"), reference("percentage")]
+    ]
+    let measures = Scenario.measures.map(\.name).joined(separator: "|")
+    let statistics = Statistic.allCases.map(\.rawValue).sorted().joined(separator: "|")
+    let name = pattern(
+      "^(\(measures))(\\.(\(statistics)))?$",
+      "The name of a measure, optionally with a statistic such as .p99. The default is .max.")
+    var measure = map(
+      "A measure of the run is within a bound, which has the unit of the measure.", required: ["measure"],
+      [
+        ("measure", name), ("of", ExpectationTerms.operations.schema), ("at_most", bound), ("at_least", bound),
+      ])
+    measure.append("oneOf", [["required": ["at_most"]], ["required": ["at_least"]]])
+    return measure
+  }
+}

@@ -1,0 +1,91 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// What a fault says besides its action: what it is called, when it is injected and for how long.
+struct FaultTerms {
+  var id: UInt32?
+  var name: String?
+  /// The occurrence of another fault whose random choices this one reuses.
+  var choiceKey: PlannedFault.ChoiceKey?
+  var at = Instant.zero
+  var length: Nanoseconds?
+  var every = Distribution.constant(.zero)
+  var between = Nanoseconds.zero..<Nanoseconds.zero
+  var swarms = false
+  var oneAtATime = false
+  var weight: UInt64 = 1
+
+  @KeyList<Self>
+  private static var common: [Key<Self>] {
+    Key(
+      "id", \.id, .integer(1...4_000_000_000),
+      "The number that identifies the fault's random choices. The default is its position in the list, from 1.")
+    Key("name", \.name, .faultName, "The name of the fault in reports. The default describes the fault.")
+  }
+
+  static let once = Section("A fault that is injected once.", Self()) {
+    common
+    Key(
+      "choices_of", \.choiceKey, PlannedFault.ChoiceKey.keys.format, PlannedFault.ChoiceKey.keys.explanation)
+    Key("at", \.at, .moment, "When the fault begins, counted from the start of the run.").required
+    Key("for", \.length, .positiveDuration, "How long the fault lasts. By default it lasts until heal_at.")
+  }
+
+  static let repeating = Section(
+    "A fault that is injected repeatedly, each time with one of several actions.", Self()
+  ) {
+    common
+    Key("every", \.every, .distribution, "The time from one injection to the next, at least 1ms.").required
+    Key("between", \.between, .period, "The period in which all injections begin.").required
+    Key(
+      "swarm", \.swarms, .flag, "Whether each seed leaves out some actions, so that the others are not disturbed.")
+    Key(
+      "one_at_a_time", \.oneAtATime, .flag, "Whether an injection is skipped if the previous one is still active.")
+    Key(
+      "one_of", ["type": "array", "minItems": 1, "items": ScenarioSchema.fault(branch)],
+      "The actions. Each injection uses one of them, which is drawn by weight."
+    ).required
+  }
+
+  static let branch = Section("An action and how long it lasts.", Self()) {
+    Key("for", \.length, .positiveDuration, "How long it lasts. Not for instant actions such as restart.")
+    Key(
+      "weight", \.weight, .integer(1...1_000_000), "The relative probability of this action. The default is 1.")
+  }
+}
+
+extension PlannedFault.ChoiceKey {
+  fileprivate static let keys = Section(
+    "The fault makes the same random choices as one injection of another fault.",
+    PlannedFault.ChoiceKey(fault: 0, number: 0)
+  ) {
+    Key("fault", \.fault, .integer(1...4_000_000_000), "The id of the fault.").required
+    Key(
+      "number", \.number, .integer(0...UInt32.max),
+      "The number of the other fault's injection, counted from 0."
+    ).required
+  }
+}
+
+extension Format<String> {
+  fileprivate static let faultName = Format(
+    read: { field throws(ScenarioError) in
+      let expected = "a text of 1 to 200 characters"
+      let name = try field.text(expected)
+      guard (1...200).contains(name.unicodeScalars.count) else { throw field.mismatch(expected: expected) }
+      return name
+    },
+    write: Spelling.quoted, schema: ["type": "string", "minLength": 1, "maxLength": 200])
+}
+
+extension Format<Range<Nanoseconds>> {
+  fileprivate static let period = Format(
+    read: { field throws(ScenarioError) in
+      let (low, high) = try field.durationRange()
+      return low..<high
+    },
+    write: { Spelling.list([Units.text($0.lowerBound), Units.text($0.upperBound)]) },
+    schema: ScenarioSchema.reference("range"))
+}

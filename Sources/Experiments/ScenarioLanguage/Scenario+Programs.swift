@@ -1,0 +1,128 @@
+import FaultlineLanguage
+import FaultlineScenarios
+import FaultlineWorld
+import Synchronization
+
+/// The programs that scenarios can name. An executable adds them when it starts; the library has none.
+package struct Catalog: Sendable {
+  fileprivate var programs: [any ProgramSettings.Type] = []
+  /// What the section `identity` describes; nil if there is no such section.
+  fileprivate var companion: (any CompanionSettings.Type)?
+
+  /// nil once the tables of keys have been made from it.
+  private static let growing = Mutex<Catalog?>(Catalog())
+
+  fileprivate static let complete = growing.withLock { $0.take() ?? Catalog() }
+
+  /// - Precondition: no scenario was read before.
+  /// - Returns: false if a program has this name already.
+  package static func add(_ program: any ProgramSettings.Type) -> Bool {
+    change { catalog in
+      let taken = catalog.programs.flatMap { [$0.name, $0.section] }
+      guard !taken.contains(program.name) else { return false }
+      catalog.programs.append(program)
+      return true
+    }
+  }
+
+  /// - Precondition: no scenario was read before.
+  package static func add(companion: any CompanionSettings.Type) { change { $0.companion = companion } }
+
+  private static func change<Result: Sendable>(_ body: (inout Catalog) -> Result) -> Result {
+    growing.withLock { growing in
+      guard var catalog = growing else { preconditionFailure("programs are added before any scenario is read") }
+      defer { growing = catalog }
+      return body(&catalog)
+    }
+  }
+}
+
+extension Scenario {
+  /// All programs. The first one is the default.
+  package static let programs = Catalog.complete.programs
+  static let variedPrograms = programs.compactMap { $0 as? any VariedSettings.Type }
+
+  /// The measures and rare events of all programs.
+  package static let measures = (Measure.common + programs.flatMap { $0.about.measures } + identityMeasures)
+    .withoutRepeats
+  package static let marks = programs.flatMap { $0.about.marks } + Mark.common
+}
+
+extension FaultContext {
+  /// All kinds of faults, in the order in which messages name them.
+  static let allKinds =
+    kinds + Scenario.programs.flatMap { $0.about.faults } + (Catalog.complete.companion?.faults ?? [])
+}
+
+extension [Scenario.Measure] {
+  /// Several programs can have the same measure.
+  fileprivate var withoutRepeats: [Scenario.Measure] {
+    reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+  }
+}
+
+extension Scenario {
+  static let identityMeasures = Catalog.complete.companion?.measures ?? []
+  /// One key, or none.
+  static let identityKeys = Catalog.complete.companion.map { [$0.key] } ?? []
+}
+
+extension CompanionSettings {
+  fileprivate static var key: Key<Scenario> {
+    Key<Scenario>(
+      "identity", keys.format, keys.explanation, get: { $0.identity?.settings as? Self },
+      set: { $0.identity = Scenario.CompanionChoice($1) }
+    ).listing(keys).otherwise("none").page("identity.md")
+  }
+}
+
+// MARK: - The program's part of `cluster`
+
+extension ProgramSettings {
+  /// Reads the program's section of `cluster`.
+  static func read(_ cluster: FieldReader, nodes: [String]) throws(ScenarioError) -> Scenario.ProgramChoice {
+    let (keys, field) = (keys(nodes), cluster.optional(section))
+    let settings = try field.map { field throws(ScenarioError) in try keys.read(field) } ?? keys.standard
+    try settings.check(field, cluster.place, nodes: nodes.count)
+    return Scenario.ProgramChoice(settings)
+  }
+
+  /// Returns the settings as YAML, with the key of their section.
+  func written(_ nodes: [String]) -> (key: String, settings: Spelling.Pairs) {
+    (Self.section, Self.keys(nodes).write(self))
+  }
+
+  /// Reads `measures`.
+  func reading(measures field: Field) throws(ScenarioError) -> Scenario.ProgramChoice {
+    if case .map(let entries) = field.value.content, entries.isEmpty { return Scenario.ProgramChoice(self) }
+    guard let keys = Self.measureKeys else {
+      throw field.keyError("the program '\(Self.name)' has no measures that can be defined differently")
+    }
+    return Scenario.ProgramChoice(try keys.read(field, over: self))
+  }
+
+  /// Returns `measures` as YAML; empty if all definitions are the default ones.
+  var writtenMeasures: Spelling.Pairs { Self.measureKeys?.write(self) ?? [] }
+
+  /// Whether the section stands in the place of the program's name: `program: {command: [./node]}`.
+  package static var replacesName: Bool { section == "program" }
+
+  /// Describes the section in the documentation and the JSON Schema.
+  static func key(_ nodes: [String]) -> Key<Scenario.Cluster> { Key(section, keys(nodes)) }
+  /// Lists the keys of the section below another key.
+  static func listed(in key: Key<Scenario.Cluster>, _ nodes: [String]) -> Key<Scenario.Cluster> {
+    key.listing(keys(nodes))
+  }
+
+  static var measureProperties: [(key: String, value: SchemaValue)] {
+    measureKeys?.properties(hasDefaults: false) ?? []
+  }
+}
+
+/// The sections that a node's own entry and a variant can have, for the JSON Schema.
+extension VariedSettings {
+  static var nodeProperty: (key: String, value: SchemaValue) { (section, nodeKeys.schema) }
+  static var variantProperty: (key: String, value: SchemaValue) {
+    (section, ScenarioSchema.map("The settings.", variantKeys.properties(hasDefaults: false)))
+  }
+}

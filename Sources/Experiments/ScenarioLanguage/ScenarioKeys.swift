@@ -1,0 +1,220 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
+
+// The sections of a scenario. Parts that `Key` only describes are read by `ScenarioReader` and written by
+// `ScenarioWriter`.
+
+extension Scenario {
+  /// The top-level keys of a scenario, its sections included.
+  static let keys = Section(
+    "A scenario: the cluster, its network and workload, the faults to inject, and what must hold.",
+    Scenario(program: .init())
+  ) {
+    header
+    Key("cluster", Cluster.keys).required
+    Key("network", LinkChange.networkKeys)
+    Key("disks", DiskChange.sectionKeys)
+    Key("clocks", ClockProfile.sectionKeys)
+    Key("resources", \.resources, ResourceProfile.keys.format, ResourceProfile.keys.explanation)
+      .listing(ResourceProfile.keys)
+    identityKeys
+    Key("workload", WorkloadPlan.allKeys)
+    Key(
+      "faults",
+      [
+        "type": "array",
+        "items": ["anyOf": [ScenarioSchema.reference("timedFault"), ScenarioSchema.reference("repeatingFault")]],
+      ],
+      "The faults to inject, and when.")
+    Key(
+      "choices", ["type": "array", "items": ScenarioSchema.choice],
+      "Random choices that get a fixed value. All others still depend on the seed."
+    ).page("debugging.md#one-choice-changed")
+    Key(
+      "measures", ScenarioSchema.map("The definitions of measures.", programs.flatMap { $0.measureProperties }),
+      "When an election begins and ends, for measures such as `election_time`: `{election: {from: loss, until: heard}}`."
+    ).page("scenarios.md#expect")
+    Key(
+      "expect", ["type": "array", "minItems": 1, "items": ScenarioSchema.expectation],
+      "What must hold for the run to pass."
+    ).required
+    Key("telemetry", \.telemetry, TelemetrySettings.keys.format, TelemetrySettings.keys.explanation)
+      .listing(TelemetrySettings.keys).written { $0.telemetry != TelemetrySettings() }
+    Key("sweep", ScenarioSchema.sweep, "The seeds and settings that a sweep runs; a single run ignores them.")
+  } check: { scenario, fields throws(ScenarioError) in
+    guard let healAt = fields.optional("heal_at") else {
+      // 80 % of the duration. It divides before it multiplies, so that long durations cannot overflow.
+      let count = scenario.duration.count
+      scenario.healAt = Instant(nanoseconds: count / 5 * 4 + count % 5 * 4 / 5)
+      return
+    }
+    guard scenario.healAt > .zero + scenario.duration else { return }
+    throw healAt.mismatch(expected: "a moment within the duration of \(Units.text(scenario.duration))")
+  }
+
+  @KeyList<Scenario>
+  private static var header: [Key<Scenario>] {
+    Key("faultline", ["const": 1], "The version of the format: `1`.").required
+    Key(
+      "name", \.name, .name,
+      "The name of the scenario and of its folder of results. It has at most 64 characters: a to z, 0 to 9 and `-`."
+    ).required
+    Key(
+      "extends", ["type": "string"],
+      "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`."
+    )
+    Key("description", \.description, .text, "What the scenario tests. Reports include this text.").written {
+      !$0.description.isEmpty
+    }
+    .otherwise("empty")
+    Key(
+      "seed", \.seed, .integer(0...UInt64.max),
+      "The seed of all random choices. The same seed always gives the same run.")
+    Key("duration", \.duration, .positiveDuration, "The length of the run in virtual time.").required
+    Key(
+      "heal_at", \.healAt, .moment,
+      "The time at which faults without `for` end, counted from the start of the run."
+    ).otherwise("80 % of the duration")
+    Key(
+      "heal", \.heals, .word,
+      "With `all`, every node recovers when its faults end. With `core`, at least a majority recovers at `heal_at`, and the other nodes stay in their failed state."
+    ).page("judging.md#liveness")
+    Key(
+      "on_violation", \.onViolation, .word,
+      "Whether the run stops at the first violated invariant, or continues so that all expectations are checked.")
+    Key(
+      "ties", \.ties, .word,
+      "The order of events that are due at the same instant: as they were scheduled (`sequence`), or random (`seeded`)."
+    )
+    Key(
+      "schedule", \.schedule, { .schedule($0?.duration ?? Units.longestDuration) },
+      "The order of events: `earliest` first, or with random delays that help to find rare bugs (`pct`, `delays` or `mixed`)."
+    ).page("search.md#schedules")
+  }
+}
+
+extension Format<String> {
+  fileprivate static let name = Format(
+    read: { field throws(ScenarioError) in
+      let expected = "a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 64 characters"
+      let name = try field.text(expected)
+      guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: expected) }
+      return name
+    },
+    write: Spelling.word, schema: ["type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,63}$"])
+}
+
+extension Format<Instant> {
+  /// A point in virtual time, written as the duration since the start of the run.
+  static let moment = Format(
+    read: { field throws(ScenarioError) in .zero + (try field.duration()) }, write: Spelling.moment,
+    schema: ScenarioSchema.reference("duration"))
+}
+
+// MARK: - Sections that are partly read by separate code
+
+extension Scenario.Cluster {
+  static let keys = Section(
+    "The nodes and the program that runs on them.",
+    Scenario.Cluster(program: .init())
+  ) {
+    Key(
+      "nodes", ScenarioSchema.nodes,
+      "The number of nodes, up to 10,000, or a list with a name or a map for each node."
+    ).required
+    program
+    Scenario.programs.filter { !$0.replacesName }.map { $0.key(someNodes) }
+    Key(
+      "restart_after", \.restartAfter, .positiveDuration,
+      "How long a process stays down after it has exited, for example because a write failed.")
+    Key(
+      "variants", ScenarioSchema.variants,
+      "Named alternative settings, with which faults can restart nodes: `{eager: {raft: {heartbeat: 20ms}}}`."
+    ).page("raft.md#wire-versions")
+    Key(
+      "zones", ScenarioSchema.domains(.zone),
+      "The zones, with the nodes in each: `{east: [n1, n2], west: [n3]}`.")
+    Key(
+      "racks", ScenarioSchema.domains(.rack),
+      "The racks, with the nodes in each. All nodes of a rack must be in the same zone.")
+  }
+
+  /// The name of a program, or the section of one that stands in its place.
+  private static var program: Key<Scenario.Cluster> {
+    let names = Scenario.programs.filter { !$0.replacesName }.map { $0.name }
+    let usual = names.first ?? ""
+    let others = Scenario.programs.filter { $0.replacesName }
+    let key = Key<Scenario.Cluster>(
+      "program",
+      [
+        "anyOf": .list(
+          [["enum": .words(names), "default": .text(usual)]] + others.map { $0.key(someNodes).schema })
+      ],
+      "The program that runs on each node: the name of an included one, or the command of your own."
+    ).otherwise("`\(usual)`").page("your-own-programs.md")
+    return others.reduce(key) { $1.listed(in: $0, someNodes) }
+  }
+
+  /// Names for as many nodes as a cluster may have, because the keys are only described here.
+  private static let someNodes = (1...10_000).map { "n\($0)" }
+}
+
+extension LinkChange {
+  static let networkKeys = Section("The properties of all links, with exceptions for some.", keys.standard) {
+    keys.keys
+    Key(
+      "codec", ["enum": ["typed", "wire"], "default": "typed"],
+      "With `wire`, every message is encoded and decoded on its way. This is slower and does not change the result."
+    ).otherwise("`typed`")
+    Key(
+      "links",
+      [
+        "type": "array",
+        "items": ScenarioSchema.map(
+          "The links from each host of `from` to each host of `to`.", required: ["from", "to"],
+          [("from", ScenarioSchema.reference("hosts")), ("to", ScenarioSchema.reference("hosts"))]
+            + keys.properties(hasDefaults: false)),
+      ],
+      "Exceptions for some links: `- {from: n1, to: [n2, n3], latency: 40ms}`. Later entries take precedence.")
+  }
+}
+
+extension DiskChange {
+  static let sectionKeys = Section("The properties of all disks, with exceptions for some hosts.", keys.standard) {
+    keys.keys
+    Key(
+      "budget", ["enum": .words(DiskBudget.allCases.map(\.rawValue)), "default": "recoverable"],
+      "With `recoverable`, disk faults destroy no more than a correct program can recover from. With `unlimited`, there is no such limit."
+    ).otherwise("`recoverable`").page("world.md#the-budget")
+    Key(
+      "hosts", ScenarioSchema.some(keys),
+      "Exceptions for the disks of some hosts: `- {nodes: [n2], sync: 20ms}`.")
+  }
+}
+
+extension ClockProfile {
+  static let sectionKeys = Section(
+    "The accuracy of all clocks, including those of clients, with exceptions for some hosts.", keys.standard
+  ) {
+    keys.keys
+    Key(
+      "hosts", ScenarioSchema.some(hostKeys),
+      "Exceptions for the clocks of some hosts: `- {nodes: [n1], fast: 2%}`. Each needs `fast`, `slow` or `drift`, and can have an `offset`."
+    )
+  }
+}
+
+extension ScenarioSchema {
+  /// A list of maps, each with settings for some hosts.
+  fileprivate static func some<Settings>(_ section: Section<Settings>) -> SchemaValue {
+    [
+      "type": "array",
+      "items": map(
+        section.explanation, required: ["nodes"],
+        [("nodes", reference("hosts"))] + section.properties(hasDefaults: false)),
+    ]
+  }
+}

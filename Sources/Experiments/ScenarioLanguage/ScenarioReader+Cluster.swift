@@ -1,0 +1,139 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+extension ScenarioReader {
+  /// The disk settings in a node's entry. They are read later, together with the other disks.
+  struct NodeDisk {
+    let host: NodeID
+    let field: Field
+  }
+
+  /// The names of the nodes, with the settings of single nodes.
+  private struct Nodes {
+    var names: [String] = []
+    var disks: [NodeDisk] = []
+    /// Settings of the program.
+    var program: [(node: NodeID, field: Field)] = []
+  }
+
+  // MARK: Cluster
+
+  static func cluster(
+    _ field: Field, _ programs: [any ProgramSettings.Type]
+  ) throws(ScenarioError) -> (value: Scenario.Cluster, disks: [NodeDisk]) {
+    let fields = try FieldReader(field.value, name: field.name, keys: Scenario.Cluster.keys.names)
+    let nodes = try nodes(fields.required("nodes"), of: ownProgram(fields, programs) ?? programs[0])
+    var program = try program(fields, nodes: nodes.names, programs)
+    for (node, field) in nodes.program {
+      guard field.name.hasSuffix(program.kind.section), var settings = program.varied else {
+        throw field.foreign(to: program.name)
+      }
+      try settings.read(field, ofNode: node)
+      program.settings = settings
+    }
+    try readVariants(fields.optional("variants"), of: &program)
+    var cluster = try Scenario.Cluster.keys.read(fields)
+    (cluster.nodes, cluster.program) = (nodes.names, program)
+    cluster.zones = try domains(.zone, fields.optional("zones"), nodes: nodes.names)
+    cluster.racks = try domains(.rack, fields.optional("racks"), nodes: nodes.names)
+    try refuseScatteredRacks(cluster.racks, cluster.zones, fields.optional("racks"))
+    return (cluster, nodes.disks)
+  }
+
+  private static let mostNodes: UInt64 = 10_000
+
+  private static func nodes(_ field: Field, of program: any ProgramSettings.Type) throws(ScenarioError) -> Nodes {
+    let expected = "a number from 1 to 10000, or a list of names"
+    switch field.value.content {
+    case .text(let text, plain: true):
+      guard let count = try? Units.integer(text), count >= 1, count <= mostNodes else {
+        throw field.mismatch(expected: expected)
+      }
+      return Nodes(names: program.nodeNames(count: Int(count)))
+    case .list(let elements) where !elements.isEmpty && elements.count <= Int(mostNodes):
+      var nodes = Nodes()
+      var seen: Set<String> = []
+      for element in elements {
+        var name = field.element(element)
+        if case .map = element.content {
+          let fields = try FieldReader(element, name: field.name, keys: Grammar.node)
+          name = try fields.required("name")
+          let node = NodeID(UInt32(nodes.names.count))
+          if let disk = fields.optional("disk") { nodes.disks.append(NodeDisk(host: node, field: disk)) }
+          for section in Grammar.node.dropFirst(2) {
+            if let field = fields.optional(section) { nodes.program.append((node, field)) }
+          }
+        }
+        let text = try nodeName(name)
+        guard seen.insert(text).inserted else {
+          throw name.error("a second node is called \(quoted(text)); expected another name")
+        }
+        nodes.names.append(text)
+      }
+      return nodes
+    case .list(let elements):
+      throw field.error("found a list of \(elements.count); expected \(expected)")
+    default:
+      throw field.mismatch(expected: expected)
+    }
+  }
+
+  private static func nodeName(_ field: Field) throws(ScenarioError) -> String {
+    let expected = "a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters"
+    let name = try field.text(expected)
+    guard isName(name, limit: 32) else { throw field.mismatch(expected: expected) }
+    if name.utf8.first == UInt8(ascii: "c"), name.utf8.count > 1,
+      name.utf8.dropFirst().allSatisfy({ (48...57).contains($0) })
+    {
+      throw field.mismatch(expected: "another name: 'c' and a number is a client's")
+    }
+    guard !Grammar.selectorWords.contains(name) else {
+      throw field.mismatch(expected: "another name: this word selects hosts in faults")
+    }
+    return name
+  }
+
+  // MARK: Programs
+
+  /// The program whose section stands in the place of its name; nil if the cluster names its program.
+  private static func ownProgram(_ fields: FieldReader, _ programs: [any ProgramSettings.Type])
+    -> (any ProgramSettings.Type)?
+  {
+    guard case .map? = fields.optional("program")?.value.content else { return nil }
+    return programs.first { $0.replacesName }
+  }
+
+  private static func program(
+    _ fields: FieldReader, nodes: [String], _ programs: [any ProgramSettings.Type]
+  ) throws(ScenarioError) -> Scenario.ProgramChoice {
+    let named = programs.filter { !$0.replacesName }
+    let field = fields.optional("program")
+    if let kind = ownProgram(fields, programs) { return try kind.read(fields, nodes: nodes) }
+    let words = named.map { $0.name }
+    let word = try field?.text(alternatives(words)) ?? words[0]
+    if let field, !words.contains(word) {
+      throw field.mismatch(
+        expected: "\(alternatives(words)), or your own program: {command: [./node]}"
+          + suggestion(for: word, among: words))
+    }
+    var kind = named[0]
+    for program in named {
+      if program.name == word {
+        kind = program
+      } else if let field = fields.optional(program.section) {
+        throw field.foreign(to: word)
+      }
+    }
+    return try kind.read(fields, nodes: nodes)
+  }
+}
+
+extension Field {
+  /// The error for a section of another program.
+  fileprivate func foreign(to program: String) -> ScenarioError {
+    ScenarioError(
+      at: keyPlace, "\(name) does not belong to the program '\(program)'; remove it or change the program")
+  }
+}

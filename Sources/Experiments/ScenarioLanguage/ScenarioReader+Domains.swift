@@ -1,0 +1,66 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Reads zones and racks, which are groups of nodes that can fail together.
+extension ScenarioReader {
+  static func domains(
+    _ domain: FailureDomain, _ field: Field?, nodes: [String]
+  ) throws(ScenarioError) -> [HostGroup] {
+    guard let field else { return [] }
+    let expected = "a map of names and their nodes, such as {east: [n1, n2], west: [n3]}"
+    guard case .map(let entries) = field.value.content, !entries.isEmpty else {
+      throw field.mismatch(expected: expected)
+    }
+    let hosts = Hosts(nodes: nodes)
+    var domains: [HostGroup] = []
+    var homes: [NodeID: String] = [:]
+    for entry in entries {
+      guard isName(entry.key, limit: 32) else {
+        throw ScenarioError(
+          at: entry.place,
+          "\(field.name): found the name \(quoted(entry.key)); expected a name of a to z, 0 to 9 and '-', "
+            + "not beginning with '-', of at most 32 characters")
+      }
+      guard !Grammar.domainWords.contains(entry.key) else {
+        throw ScenarioError(
+          at: entry.place,
+          "\(field.name): found the name \(quoted(entry.key)); expected another name: this word selects in faults")
+      }
+      let members = Field(name: "\(field.name).\(entry.key)", keyPlace: entry.place, value: entry.value)
+      let found = try hosts.hosts(members, nodesOnly: true)
+      for host in found {
+        if let other = homes.updateValue(entry.key, forKey: host) {
+          throw members.error(
+            "\(quoted(nodes[host.index])) is in the \(domain.rawValue) \(quoted(other)) too; "
+              + "expected it in one")
+        }
+      }
+      domains.append(HostGroup(name: entry.key, hosts: found.sorted()))
+    }
+    return domains
+  }
+
+  /// Rejects a rack whose nodes are in different zones, or of which only some are in a zone.
+  static func refuseScatteredRacks(
+    _ racks: [HostGroup], _ zones: [HostGroup], _ field: Field?
+  ) throws(ScenarioError) {
+    guard let field, !zones.isEmpty else { return }
+    var homes: [NodeID: Int] = [:]
+    for (number, zone) in zones.enumerated() { for host in zone.hosts { homes[host] = number } }
+    for rack in racks {
+      let found = Set(rack.hosts.map { homes[$0] })
+      guard found.count > 1, let home = found.compactMap(\.self).min() else { continue }
+      throw field.error(
+        "the rack \(quoted(rack.name)) is in \(quoted(zones[home].name)) with a part of its nodes only; "
+          + "expected a rack to stand in one zone")
+    }
+  }
+}
+
+extension Spelling {
+  static func domains(_ domains: [HostGroup], _ hosts: Hosts) -> String {
+    map(domains.map { (word($0.name), list($0.hosts.map { word(hosts.name(of: $0)) })) })
+  }
+}

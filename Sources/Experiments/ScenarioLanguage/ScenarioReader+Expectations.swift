@@ -1,0 +1,226 @@
+import FaultlineLanguage
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorkloads
+import FaultlineWorld
+
+extension ScenarioReader {
+  /// - Parameters:
+  ///   - workload: whether the run has operations.
+  ///   - operations: what its clients do; nil if it has none.
+  static func expectations(
+    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, _ operations: (any Workload)?, identity: Bool
+  ) throws(ScenarioError) -> [Scenario.Expectation] {
+    var expectations: [Scenario.Expectation] = []
+    var seen: Set<Scenario.Expectation> = []
+    for element in try field.list("a list of expectations") {
+      let expectation = try expectation(element, program, workload: workload)
+      if !identity, case .measure(let bound) = expectation, Scenario.identityMeasures.contains(bound.measure) {
+        throw ScenarioError(at: element.value.place, "'\(bound.measure.name)' needs `identity`, and there is none")
+      }
+      if let type = operations?.name, operations.map(expectation.fits) == false {
+        throw ScenarioError(
+          at: element.value.place,
+          "this is about a key-value store, which the workload '\(type)' does not use; remove it")
+      }
+      guard seen.insert(expectation).inserted else {
+        throw ScenarioError(at: element.value.place, "this expectation is there twice; expected it once")
+      }
+      expectations.append(expectation)
+    }
+    guard !expectations.isEmpty else {
+      throw ScenarioError(
+        at: field.value.place, "expect: found an empty list; expected at least one expectation, such as safety")
+    }
+    let checked = expectations.filter { if case .sometimes = $0 { false } else { true } }
+    guard !checked.isEmpty else {
+      throw ScenarioError(
+        at: field.value.place,
+        "'sometimes' judges many runs together and none by itself; expected something of each run too, such as safety"
+      )
+    }
+    // The included store does nothing without clients. For real processes, safety says that they start and keep running.
+    if program.about.client?.standard != nil, !workload, checked == [.safety] {
+      throw ScenarioError(
+        at: field.value.place,
+        "without a workload, safety alone proves little; expected a measured expectation too, "
+          + "such as {measure: leader_changes, at_least: 1}"
+      )
+    }
+    return expectations
+  }
+
+  private static func expectation(
+    _ element: Field, _ program: Scenario.ProgramChoice, workload: Bool
+  ) throws(ScenarioError) -> Scenario.Expectation {
+    guard case .map = element.value.content else {
+      let word = try element.word(of: ExpectationTerms.names)
+      guard let plain = ExpectationTerms.words.first(where: { $0.name == word })?.expectation else {
+        let sample =
+          switch word {
+          case "measure": "{measure: elections, at_most: 5}"
+          case "sometimes": "{sometimes: [process_crashed]}"
+          case "heals": "{heals: {kinds: [crash], within: 30s}}"
+          default: "{\(word): {within: 2s}}"
+          }
+        throw element.mismatch(expected: "a map such as \(sample)")
+      }
+      if plain == .safety { return plain }
+      guard program.about.client != nil else {
+        throw ScenarioError(
+          at: element.keyPlace,
+          "'\(word)' is about a key-value store; expected the program 'raft-kv', found '\(program.name)'")
+      }
+      try requireWorkload(element, workload)
+      return plain
+    }
+    let maps = ExpectationTerms.maps
+    let names = maps.map(\.name) + ["sometimes", "measure"]
+    let fields = try FieldReader(element.value, name: element.name, keys: names + ["of", "at_most", "at_least"])
+    let (key, field) = try fields.exactlyOne(of: names)
+    if key == "measure" { return .measure(try measure(field, fields, program, workload: workload)) }
+    if let bound = fields.optional("at_most") ?? fields.optional("at_least") ?? fields.optional("of") {
+      throw ScenarioError(at: bound.keyPlace, "\(bound.name) belongs to a measure; expected '\(key)' alone")
+    }
+    guard let keys = maps.first(where: { $0.name == key })?.keys else {
+      return .sometimes(try marks(field, program, workload: workload))
+    }
+    if key == "heals", !program.about.heals || !workload {
+      throw ScenarioError(
+        at: field.keyPlace,
+        "'heals' is about the requests of a mesh; expected the program 'mesh' with 'requests', found '\(program.name)'"
+      )
+    }
+    if key != "converges" { try requireWorkload(field, workload) }
+    _ = try operations(field.inner("of"), program)
+    let terms = try keys.read(field)
+    switch key {
+    case "linearizable": return .linearizable(budget: terms.budget)
+    case "recovers": return .recovers(within: terms.within, of: terms.operations)
+    case "converges": return .converges(within: terms.within)
+    case "heals": return .heals(kinds: terms.kinds, within: terms.within)
+    default: preconditionFailure("each entry of `ExpectationTerms.maps` has a case")
+    }
+  }
+
+  /// Reads one rare event, or a list of them without duplicates.
+  private static func marks(
+    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool
+  ) throws(ScenarioError) -> [Scenario.Mark] {
+    let possible = program.kind.marks(operations: workload)
+    var marks: [Scenario.Mark] = []
+    for element in try field.oneOrMore("a rare event or a list of them") {
+      let name = try element.word(of: Scenario.marks.map(\.name))
+      guard let mark = possible.first(where: { $0.name == name }) else {
+        throw ScenarioError(
+          at: element.value.place,
+          "no run of this scenario can meet '\(name)'; expected \(alternatives(possible.map(\.name)))")
+      }
+      guard !marks.contains(mark) else {
+        throw ScenarioError(
+          at: element.value.place, "\(field.name): '\(name)' is there twice; expected it once")
+      }
+      marks.append(mark)
+    }
+    return marks
+  }
+
+  private static func requireWorkload(_ field: Field, _ workload: Bool) throws(ScenarioError) {
+    guard !workload else { return }
+    throw ScenarioError(
+      at: field.keyPlace, "this is judged over client operations; expected a workload in the scenario")
+  }
+
+  private static func measure(
+    _ field: Field, _ fields: FieldReader, _ program: Scenario.ProgramChoice, workload: Bool
+  ) throws(ScenarioError) -> Scenario.MeasureBound {
+    let (measure, statistic) = try figure(field)
+    let possible = program.kind.measures(operations: workload)
+    guard (possible + Scenario.identityMeasures).contains(measure) else {
+      let key = program.kind.measures(operations: true).contains(measure) ? program.about.operationsKey : nil
+      let reason =
+        key.map { "needs \($0), and there is none" } ?? "is not measured for the program '\(program.name)'"
+      throw ScenarioError(
+        at: field.value.place, "'\(measure.name)' \(reason); expected \(alternatives(possible.map(\.name)))")
+    }
+    let (key, bound) = try fields.exactlyOne(of: ["at_most", "at_least"])
+    let of = fields.optional("of")
+    if let of, !measure.isOfOperations {
+      let names = Scenario.measures.filter(\.isOfOperations).map(\.name)
+      throw of.keyError(
+        "'\(measure.name)' is no measure of client operations; expected it beside \(alternatives(names))"
+      )
+    }
+    return Scenario.MeasureBound(
+      measure: measure, statistic: statistic, direction: key == "at_most" ? .atMost : .atLeast,
+      bound: try self.bound(bound, measure), operations: try operations(of, program))
+  }
+
+  private static func operations(
+    _ field: Field?, _ program: Scenario.ProgramChoice
+  ) throws(ScenarioError) -> Scenario.Operations {
+    guard let field else { return .all }
+    guard program.about.client != nil else {
+      throw field.keyError("the program '\(program.name)' has one kind of operation; expected none to be named")
+    }
+    return try field.word(Scenario.Operations.self)
+  }
+
+  /// Reads `client_latency` or `client_latency.p99`. The default statistic is `max`.
+  private static func figure(_ field: Field) throws(ScenarioError) -> (Scenario.Measure, Statistic) {
+    let names = Scenario.measures.map(\.name)
+    let text = try field.text(alternatives(names))
+    let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+    guard let measure = Scenario.measures.first(where: { $0.name == parts[0] }) else {
+      throw field.error(
+        "found \(quoted(text)); expected \(alternatives(names))"
+          + suggestion(for: parts[0], among: names))
+    }
+    guard parts.count > 1 else { return (measure, .max) }
+    guard let statistic = Statistic(rawValue: parts[1]) else {
+      let statistics = Statistic.allCases.map(\.rawValue).sorted()
+      throw field.error(
+        "found the statistic \(quoted(parts[1])); expected \(alternatives(statistics))"
+          + suggestion(for: parts[1], among: statistics))
+    }
+    return (measure, statistic)
+  }
+
+  private static func bound(_ field: Field, _ measure: Scenario.Measure) throws(ScenarioError) -> Scenario.Bound {
+    switch measure.unit {
+    case .count:
+      guard case .text(let text, plain: true) = field.value.content, let count = try? Units.integer(text) else {
+        throw field.mismatch(expected: "a whole number without a unit: '\(measure.name)' is a count")
+      }
+      return .count(count)
+    case .duration: return .duration(try field.duration())
+    case .share: return .share(try field.percentage())
+    }
+  }
+}
+
+extension Scenario.Expectation {
+  /// Whether it can judge the history of this workload.
+  fileprivate func fits(_ workload: any Workload) -> Bool {
+    switch self {
+    case .linearizable: workload.model != nil
+    case .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: workload is Register
+    case .safety, .recovers, .converges, .heals, .measure, .sometimes: true
+    }
+  }
+}
+
+extension ScenarioReader {
+  /// Rejects `heals` for a kind of fault that the scenario does not have.
+  static func refuseAbsentKinds(
+    _ expectations: [Scenario.Expectation], _ faults: [PlannedFault], _ expect: Field
+  ) throws(ScenarioError) {
+    let there = Set(
+      faults.flatMap { $0.actions.map(\.kind) })
+    for case .heals(let kinds, _) in expectations {
+      guard let absent = kinds.first(where: { !there.contains($0) }) else { continue }
+      throw ScenarioError(at: expect.value.place, "'heals': no fault of this scenario is of the kind '\(absent)'")
+    }
+  }
+}

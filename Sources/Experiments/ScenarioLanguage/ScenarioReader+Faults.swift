@@ -1,0 +1,162 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+extension ScenarioReader {
+  static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
+    var faults: [PlannedFault] = []
+    var seen: Set<UInt32> = []
+    for (index, element) in try (field?.list("a list of faults") ?? []).enumerated() {
+      let fault = try fault(element, context, position: index + 1)
+      guard seen.insert(fault.id).inserted else {
+        throw ScenarioError(
+          at: (element.inner("id") ?? element).value.place,
+          "\(element.name): a second fault has the id \(fault.id); expected ids of their own "
+            + "(without one, it is the position in the list)")
+      }
+      faults.append(fault)
+    }
+    return faults
+  }
+
+  private static func fault(
+    _ element: Field, _ context: FaultContext, position: Int
+  ) throws(ScenarioError) -> PlannedFault {
+    guard case .map(let entries) = element.value.content else {
+      throw element.mismatch(expected: "a map such as {at: 10s, for: 5s, crash: leader}")
+    }
+    // Timed and repeating faults have different keys. If a fault has none of them, the error suggests the keys of both.
+    let present = Set(entries.map(\.key))
+    let repeats = !present.isDisjoint(with: ["every", "between", "one_of"])
+    guard repeats || present.contains("at") else {
+      let keys =
+        FaultTerms.once.names + Grammar.actions + Grammar.modes.map(\.mode) + ["every", "between", "one_of"]
+      _ = try FieldReader(element.value, name: element.name, keys: keys)
+      throw element.error("this fault has no time; expected 'at', or 'every' with 'between' and 'one_of'")
+    }
+    if repeats, let at = entries.first(where: { $0.key == "at" }) {
+      throw ScenarioError(
+        at: at.place,
+        "\(element.name): 'at' is for a fault that happens once, 'every' for one that repeats; expected one of them"
+      )
+    }
+    let fields = try FieldReader(
+      element.value, name: element.name,
+      keys: repeats
+        ? FaultTerms.repeating.names : FaultTerms.once.names + Grammar.actions + Grammar.modes.map(\.mode))
+    let terms = try (repeats ? FaultTerms.repeating : FaultTerms.once).read(fields)
+    let schedule = repeats ? try repeating(terms, fields, context) : try once(terms, fields, context)
+    var fault = PlannedFault(
+      id: terms.id ?? UInt32(position), name: terms.name ?? context.hosts.name(schedule), schedule: schedule)
+    fault.choiceKey = terms.choiceKey
+    return fault
+  }
+
+  /// Rejects faults that could begin at `heal_at` or later, for scenarios with `heal: core`.
+  static func refuseLateFaults(_ faults: [PlannedFault], _ field: Field?, _ span: FaultSpan) throws(ScenarioError) {
+    guard let field, let elements = try? field.list("a list of faults") else { return }
+    for (fault, element) in zip(faults, elements) {
+      let last: Instant
+      switch fault.schedule {
+      case .once(let at, _, _): last = at
+      case .repeating(let nemesis): last = nemesis.to - Nanoseconds(1)
+      }
+      guard last >= span.healAt else { continue }
+      throw ScenarioError(
+        at: element.value.place,
+        "\(field.name): with 'heal: core' nothing begins after heal_at, \(Units.text(span.healAt - .zero)), and this "
+          + "fault could; expected its beginning before")
+    }
+  }
+
+  // MARK: Once
+
+  private static func once(
+    _ terms: FaultTerms, _ fields: FieldReader, _ context: FaultContext
+  ) throws(ScenarioError) -> PlannedFault.Schedule {
+    let (span, atField, end) = (context.span, try fields.required("at"), Instant.zero + context.span.duration)
+    guard terms.at < end else {
+      throw atField.mismatch(expected: "a moment before the end of the run, at \(Units.text(span.duration))")
+    }
+    let (action, field) = try action(fields, context)
+    if try isInstant(action, fields) { return .once(at: terms.at, until: terms.at, action) }
+    guard terms.length != nil || terms.at < span.healAt else {
+      throw atField.mismatch(
+        expected:
+          "a moment before heal_at, \(Units.text(span.healAt - .zero)), because a fault without 'for' lasts until then"
+      )
+    }
+    let until = terms.length.map { terms.at + $0 } ?? span.healAt
+    if let lasting = fields.optional("for"), until > end {
+      throw lasting.error(
+        "the fault would end at \(Spelling.moment(until)); "
+          + "expected its end within the duration of \(Units.text(span.duration))")
+    }
+    try action.fault.check(lasting: until - terms.at, field, context)
+    return .once(at: terms.at, until: until, action)
+  }
+
+  /// Whether the action is over at once. Rejects `for` if it is.
+  private static func isInstant(_ action: FaultAction, _ fields: FieldReader) throws(ScenarioError) -> Bool {
+    guard let name = action.fault.instantName else { return false }
+    guard let lasting = fields.optional("for") else { return true }
+    throw lasting.keyError("\(name) is over at once; expected no 'for'")
+  }
+
+  // MARK: Repeating
+
+  private static func repeating(
+    _ terms: FaultTerms, _ fields: FieldReader, _ context: FaultContext
+  ) throws(ScenarioError) -> PlannedFault.Schedule {
+    guard terms.every.minimum >= .milliseconds(1) else {
+      throw try fields.required("every").error(
+        "the shortest interval is \(Units.text(terms.every.minimum)); expected none below 1ms")
+    }
+    let actions = try fields.required("one_of")
+    var branches: [PlannedFault.Branch] = []
+    for element in try actions.list("a list of actions") { branches.append(try branch(element, context)) }
+    guard !branches.isEmpty else { throw actions.error("found an empty list; expected at least one action") }
+    let (from, to) = (terms.between.lowerBound, terms.between.upperBound)
+    let end = branches.reduce(to) { max($0, to + $1.duration) }
+    guard end <= context.span.duration else {
+      throw try fields.required("between").error(
+        "the last fault could end at \(Units.text(end)); "
+          + "expected its end within the duration of \(Units.text(context.span.duration))")
+    }
+    return .repeating(
+      PlannedFault.Nemesis(
+        every: terms.every, from: .zero + from, to: .zero + to, branches: branches, swarms: terms.swarms,
+        oneAtATime: terms.oneAtATime))
+  }
+
+  private static func branch(_ element: Field, _ context: FaultContext) throws(ScenarioError) -> PlannedFault.Branch
+  {
+    let keys = FaultTerms.branch.names + Grammar.actions + Grammar.modes.map(\.mode)
+    let fields = try FieldReader(element.value, name: element.name, keys: keys)
+    let (terms, (action, field)) = (try FaultTerms.branch.read(fields), try action(fields, context))
+    if try isInstant(action, fields) {
+      return PlannedFault.Branch(action: action, duration: .zero, weight: terms.weight)
+    }
+    let duration = try fields.required("for").positiveDuration()
+    try action.fault.check(lasting: duration, field, context)
+    return PlannedFault.Branch(action: action, duration: duration, weight: terms.weight)
+  }
+
+  // MARK: Actions
+
+  /// Reads the action of a fault or of a branch, which has exactly one. Also returns the field that names it.
+  private static func action(
+    _ fields: FieldReader, _ context: FaultContext
+  ) throws(ScenarioError) -> (FaultAction, Field) {
+    let (key, field) = try fields.exactlyOne(of: Grammar.actions)
+    for (mode, action) in Grammar.modes where action != key {
+      guard let field = fields.optional(mode) else { continue }
+      throw ScenarioError(at: field.keyPlace, "\(field.name) belongs to a \(action); found it beside '\(key)'")
+    }
+    guard let kind = FaultContext.allKinds.first(where: { $0.key == key }) else {
+      throw field.mismatch(expected: alternatives(Grammar.actions))
+    }
+    return (try kind.read(fields, context), field)
+  }
+}

@@ -1,0 +1,142 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Parses and validates scenarios, and fills in all defaults. Only the first problem is reported. Unknown keys come
+/// before missing ones. Then follow the sections in the order cluster, measures, workload, network, disks, clocks, faults,
+/// expectations, because later sections refer to hosts that earlier ones define.
+package enum ScenarioReader {
+  /// Reads a scenario from a file. The parameters are those of `read(text:file:settings:takePoint:guest:)`.
+  ///
+  /// - Throws: the first problem with the file, which may be that it cannot be read.
+  package static func read(
+    path: String, settings: [(key: String, value: String)] = [], takePoint: (Scenario) -> Void = { _ in }
+  ) throws(ScenarioError) -> Scenario {
+    try read(checked: SourceText.read(path: path), file: path, settings, takePoint)
+  }
+
+  /// - Parameters:
+  ///   - file: the name of the file in errors.
+  ///   - settings: paths and YAML values that replace those of the file, such as `cluster.raft.heartbeat` and `40ms`.
+  ///     List elements are addressed by their index from 0, as in `faults.0.at`.
+  ///   - takePoint: called with the scenario of each point of the sweep's grid, in the order of `SweepPlan.points`.
+  ///   - guest: a program that is not in `Scenario.programs`.
+  /// - Throws: the first problem. For an error in a setting, the file is `--set`, the line is 1, and the column is that
+  ///   in `key=value`.
+  package static func read(
+    text: String, file: String, settings: [(key: String, value: String)] = [],
+    takePoint: (Scenario) -> Void = { _ in },
+    guest: (any ProgramSettings.Type)? = nil
+  ) throws(ScenarioError) -> Scenario {
+    try read(
+      checked: SourceText.checked(bytes: text.utf8, file: file), file: file, settings, takePoint,
+      guest)
+  }
+
+  private static func read(
+    checked text: String, file: String, _ settings: [(key: String, value: String)], _ takePoint: (Scenario) -> Void,
+    _ guest: (any ProgramSettings.Type)? = nil
+  ) throws(ScenarioError) -> Scenario {
+    guard var tree = try YAMLTree.read(text: text, file: file) else {
+      throw ScenarioError(
+        at: Place(file: file), "the file is empty; expected a scenario, which begins with 'faultline: 1'")
+    }
+    try tree.extend()
+    for setting in settings { try tree.set(setting.key, to: setting.value) }
+    return try scenario(tree, takePoint, guest)
+  }
+
+  static func scenario(
+    _ tree: Tree, _ takePoint: (Scenario) -> Void = { _ in },
+    _ guest: (any ProgramSettings.Type)? = nil
+  ) throws(ScenarioError) -> Scenario {
+    try refuseOtherVersion(tree)
+    let fields = try FieldReader(tree, name: "", keys: Scenario.keys.names, later: Grammar.laterTop)
+    if let field = fields.optional("extends") { throw field.keyError("only the file itself can have this key") }
+    var scenario = try Scenario.keys.read(fields)
+    let span = FaultSpan(duration: scenario.duration, healAt: scenario.healAt)
+
+    let clusterField = try fields.required("cluster")
+    var (cluster, nodeDisks) = try cluster(clusterField, Scenario.programs + (guest.map { [$0] } ?? []))
+    if let measures = fields.optional("measures") {
+      cluster.program = try cluster.program.settings.reading(measures: measures)
+    }
+    scenario.cluster = cluster
+    let workload = fields.optional("workload")
+    if let workload { scenario.workload = try .init(workload, cluster.program.about, scenario.duration) }
+    let operations = scenario.workload.flatMap { plan in workload.map { (plan, $0) } }
+    try cluster.program.settings.check(lasting: scenario.duration, operations, clusterField)
+    let hosts = Hosts(
+      cluster, clients: scenario.workload?.clients ?? 0, scenario.identity,
+      otherRoles: Grammar.roleWords(besides: cluster.program))
+    if let name = hosts.companions.first(where: cluster.nodes.contains) {
+      throw clusterField.error("`identity` has a host '\(name)'; expected another name for the node")
+    }
+    scenario.network = try network(fields.optional("network"), hosts)
+    (scenario.disks, scenario.diskBudget) = try disks(fields.optional("disks"), nodeDisks: nodeDisks, hosts)
+    scenario.clocks = try clocks(fields.optional("clocks"), hosts)
+    if let field = fields.optional("telemetry") {
+      try scenario.telemetry.check(field, hosts, lasting: scenario.duration)
+    }
+
+    let faults = fields.optional("faults")
+    scenario.faults = try self.faults(
+      faults,
+      FaultContext(hosts: hosts, links: LinkKinds(scenario.network).all, resources: scenario.resources, span: span))
+    if cluster.program.kind.usesRealProcesses { try refuseDamage(scenario, fields) }
+    let impossible =
+      cluster.program.processes?.isRealTime == true ? ["pause", "power", "wipe", "clock", "disk"] : []
+    if let fault = scenario.faults.flatMap(\.actions).first(where: { impossible.contains($0.kind) }), let faults {
+      throw faults.error(
+        "'\(fault.kind)' has no effect on a process that runs in real time"
+          + (cluster.program.processes?.realTimeReason.map { ", as it has to here: \($0)" } ?? "") + "; remove it")
+    }
+    if scenario.heals == .core { try refuseLateFaults(scenario.faults, faults, span) }
+    scenario.choices = try choices(
+      fields.optional("choices"), hosts, scenario.faults, workload: scenario.workload != nil)
+    let expect = try fields.required("expect")
+    scenario.expectations = try expectations(
+      expect, cluster.program, workload: scenario.operationWindow != nil, scenario.workload?.operations.base,
+      identity: scenario.identity != nil)
+    try refuseAbsentKinds(scenario.expectations, scenario.faults, expect)
+    scenario.sweep = try sweep(fields.optional("sweep"), of: tree, takePoint)
+    return scenario
+  }
+
+  /// Rejects damage to records if the nodes are real processes, since their files consist of other things.
+  private static func refuseDamage(_ scenario: Scenario, _ fields: FieldReader) throws(ScenarioError) {
+    let isDamaged = scenario.faults.flatMap(\.actions).contains {
+      $0.fault is Damage || ($0.fault as? DiskFault)?.change.misdirected != nil
+    }
+    if isDamaged, let faults = fields.optional("faults") {
+      throw faults.error("the files of external programs cannot be damaged")
+    }
+    let disks = [scenario.disks.base] + scenario.disks.exceptions.map(\.profile)
+    if disks.contains(where: { !$0.misdirected.isZero }), let disks = fields.optional("disks") {
+      throw disks.error("writes to the files of external programs cannot be misdirected")
+    }
+  }
+
+  /// Checks the version of the format. This comes first, so that keys of other versions are not reported as unknown.
+  private static func refuseOtherVersion(_ tree: Tree) throws(ScenarioError) {
+    guard case .map(let entries) = tree.content, let entry = entries.first(where: { $0.key == "faultline" }) else {
+      return
+    }
+    let version = Field(name: entry.key, keyPlace: entry.place, value: entry.value)
+    let expected = "1, the only version of the format"
+    guard try version.text(expected) == "1" else { throw version.mismatch(expected: expected) }
+  }
+
+  /// Whether a text matches `[a-z0-9][a-z0-9-]*` and has at most `limit` characters.
+  package static func isName(_ text: String, limit: Int) -> Bool {
+    let bytes = text.utf8
+    return !bytes.isEmpty && bytes.count <= limit && bytes.first != UInt8(ascii: "-")
+      && bytes.allSatisfy { (97...122).contains($0) || (48...57).contains($0) || $0 == UInt8(ascii: "-") }
+  }
+}
+
+extension ScenarioReader {
+  /// Parses a duration in the format of scenarios; returns nil if the text is malformed.
+  package static func duration(_ text: String) -> Nanoseconds? { try? Units.duration(text) }
+}

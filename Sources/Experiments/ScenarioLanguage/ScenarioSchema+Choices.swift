@@ -1,0 +1,47 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+extension ScenarioSchema {
+  /// One fixed choice, or several for the same subject.
+  static var choice: SchemaValue {
+    let host: SchemaValue = ["type": "string"]
+    let number = integer(0...Int.max, "The number of earlier choices of this kind. The default is 0.")
+    let kinds: SchemaValue = ["enum": .words(Scenario.programs.flatMap { $0.messageKinds })]
+    func about(
+      _ what: String, _ keys: [(key: String, value: SchemaValue)], _ purposes: [Purpose]
+    ) -> SchemaValue {
+      map(
+        "A random choice for \(what).", required: keys.map(\.key).filter { $0 != "number" }, keys + words(purposes))
+    }
+    return [
+      "anyOf": [
+        about(
+          "a message", [("message", kinds), ("from", host), ("to", host), ("number", number)],
+          NamedChoice.Words.message),
+        about(
+          "a process or its disk", [("node", host), ("number", number)],
+          Scenario.programs.flatMap { $0.lengths } + NamedChoice.Words.node),
+        about(
+          "a fault", [("fault", integer(1...4_000_000_000, "The id of the fault.")), ("number", number)],
+          NamedChoice.Words.fault),
+        about(
+          "an operation of the workload", [("operation", integer(0...Int.max, "The number of the operation."))],
+          NamedChoice.Words.operation),
+      ]
+    ]
+  }
+
+  private static func words(_ purposes: [Purpose]) -> [(key: String, value: SchemaValue)] {
+    purposes.map { purpose in
+      let value: SchemaValue =
+        switch NamedChoice.Words.sample(purpose) {
+        case .truth: ["type": "boolean"]
+        case .number: ["type": "integer", "minimum": 0]
+        case .length: reference("duration")
+        }
+      return (NamedChoice.Words.word(purpose), value)
+    }
+  }
+}

@@ -1,0 +1,26 @@
+import FaultlineLanguage
+import FaultlineScenarios
+
+extension ScenarioSchema {
+  static var sweep: SchemaValue {
+    map(
+      "The seeds and settings that a sweep runs. A single run ignores them.",
+      [
+        (
+          "seeds",
+          [
+            "type": "string", "pattern": #"^[0-9]+\.\.[0-9]+$"#,
+            "description": "A range of seeds such as 1..1000, both ends included.",
+          ]
+        ),
+        (
+          "vary",
+          [
+            "type": "object", "minProperties": 1,
+            "description": "Lists of alternative values by dotted path, as in --set. Every combination is run.",
+            "additionalProperties": ["type": "array", "minItems": 1],
+          ]
+        ),
+      ])
+  }
+}

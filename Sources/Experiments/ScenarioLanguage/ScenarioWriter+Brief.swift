@@ -1,0 +1,101 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+extension ScenarioWriter {
+  /// Returns a short form of a scenario, without values that equal their defaults. Reading it gives an equal scenario.
+  ///
+  /// - Parameters:
+  ///   - comments: comment lines for the beginning of the file, without `#`.
+  ///   - folder: where the file will be, if its paths are to be relative to that folder.
+  package static func brief(_ scenario: Scenario, comments: [String] = [], in folder: String? = nil) -> String {
+    let head = comments.map { $0.isEmpty ? "#\n" : "# \($0)\n" }.joined()
+    var portable = scenario
+    if let folder, let settings = scenario.cluster.program.processes {
+      portable.cluster.program.settings = settings.portable(in: folder)
+    }
+    let full = yaml(portable, isBrief: true)
+    // The defaults are those of a minimal scenario with the same duration, program and number of nodes.
+    guard let plain = try? ScenarioReader.read(text: bare(scenario), file: "") else { return head + full }
+    let defaults = Set(Leaf.all(of: yaml(plain, isBrief: true)).map(\.path))
+    let kept = Leaf.all(of: full).filter {
+      !defaults.contains($0.path) || $0.isRequired(hasType: scenario.workload?.operations.base.name != "register")
+    }
+    let text = head + Leaf.text(kept)
+    // Some defaults depend on other values, so leaving out a line may have changed the scenario.
+    let file = folder.map { $0 + "/scenario.yaml" } ?? ""
+    guard let again = try? ScenarioReader.read(text: text, file: file), again == scenario else {
+      return head + full
+    }
+    return text
+  }
+
+  private static func bare(_ scenario: Scenario) -> String {
+    // Real processes have no default command, so the defaults of the other sections are read with another program.
+    let own = scenario.cluster.program.kind
+    let program = own.usesRealProcesses ? Scenario.programs[0] : own
+    var text =
+      "faultline: 1\nname: bare\nduration: \(Units.text(scenario.duration))\n"
+      + "cluster: {nodes: \(scenario.cluster.nodes.count), program: \(program.name)}\n"
+    if scenario.workload != nil { text += "workload: {rate: 1/s}\n" }
+    return text + "expect: [{measure: messages_sent, at_least: 0}]\n"
+  }
+
+  /// A line of canonical YAML, with the lines of the keys that contain it.
+  private struct Leaf {
+    let path: String
+    /// The lines that open the enclosing maps and lists, the outermost first.
+    let parents: [String]
+    let line: String
+
+    /// Whether the line must be written even if it equals the default.
+    func isRequired(hasType: Bool) -> Bool {
+      let first = parents.first ?? line
+      let isRequired = ["faultline:", "name:", "duration:", "expect"].contains { first.hasPrefix($0) }
+      if first.hasPrefix("cluster") {
+        // The default program does not have to be named.
+        let isProgram = line.hasPrefix("  program:") && !line.hasSuffix(" \(Scenario.programs[0].name)")
+        return line.hasPrefix("  nodes:") || isProgram
+      }
+      // Another workload than `register` has another default mix.
+      if line.hasPrefix("  mix:"), hasType { return true }
+      return isRequired || first.hasPrefix("workload") && (line.hasPrefix("  rate:") || line.hasPrefix("  think:"))
+    }
+
+    static func all(of text: String) -> [Leaf] {
+      var leaves: [Leaf] = []
+      var parents: [(indent: Int, line: String)] = []
+      for line in text.split(separator: "\n").map(String.init) {
+        let indent = line.prefix { $0 == " " }.count
+        parents.removeAll { $0.indent >= indent }
+        if line.hasSuffix(":") {
+          parents.append((indent, line))
+        } else {
+          let lines = parents.map(\.line)
+          leaves.append(Leaf(path: (lines + [line]).joined(separator: "\n"), parents: lines, line: line))
+          // The first line of a list item holds its first key. Its other keys are indented below it.
+          if line.drop(while: { $0 == " " }).hasPrefix("- "), !line.hasSuffix("}") {
+            parents.append((indent, line))
+          }
+        }
+      }
+      return leaves
+    }
+
+    static func text(_ leaves: [Leaf]) -> String {
+      var text = ""
+      var open: [String] = []
+      for leaf in leaves {
+        for (level, parent) in leaf.parents.enumerated() where level >= open.count || open[level] != parent {
+          open.removeSubrange(min(level, open.count)...)
+          open.append(parent)
+          if parent.hasSuffix(":") { text += parent + "\n" }
+        }
+        open.removeSubrange(min(leaf.parents.count, open.count)...)
+        text += leaf.line + "\n"
+      }
+      return text
+    }
+  }
+}

@@ -1,0 +1,168 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Writes scenarios as canonical YAML, with all defaults, a fixed order of keys, and one format for each quantity.
+/// Reading it gives an equal scenario, and writing that gives the same text.
+package enum ScenarioWriter {
+  package static func yaml(_ scenario: Scenario) -> String { yaml(scenario, isBrief: false) }
+
+  /// - Parameter isBrief: whether to omit default values of faults that happen once.
+  static func yaml(_ scenario: Scenario, isBrief: Bool) -> String {
+    var lines = Lines(hosts: scenario.hosts, isBrief: isBrief)
+    lines.add("faultline", "1")
+    for (key, value) in Scenario.keys.write(scenario) where key != "resources" { lines.add(key, value) }
+    lines.cluster(scenario.cluster)
+    lines.network(scenario.network)
+    lines.perHost("disks", scenario.disks, more: [("budget", scenario.diskBudget.rawValue)]) {
+      DiskChange.keys.write($0.everything)
+    }
+    lines.perHost("clocks", scenario.clocks, ClockProfile.hostKeys.write)
+    if scenario.resources != ResourceProfile() {
+      lines.add("resources", Spelling.map(ResourceProfile.keys.write(scenario.resources)))
+    }
+    if let workload = scenario.workload, let client = scenario.cluster.program.about.client {
+      lines.workload(workload.written(for: client))
+    }
+    lines.faults(scenario.faults)
+    lines.choices(scenario.choices)
+    let measures = scenario.cluster.program.settings.writtenMeasures
+    if !measures.isEmpty { lines.add("measures", Spelling.map(measures)) }
+    lines.expectations(scenario.expectations)
+    if let sweep = scenario.sweep { lines.add("sweep", Spelling.sweep(sweep)) }
+    return lines.text
+  }
+}
+
+extension ScenarioWriter {
+  /// Returns the scenario's fixed choices, each in the format of its `choices` list.
+  package static func choices(_ scenario: Scenario) -> [String] {
+    let hosts = scenario.hosts
+    return scenario.choices.map { Spelling.map(Spelling.choice($0, hosts)) }
+  }
+}
+
+/// The text that is being written.
+private struct Lines {
+  let hosts: Hosts
+  let isBrief: Bool
+  var text = ""
+
+  mutating func add(_ key: String, _ value: String, level: Int = 0) {
+    text += String(repeating: "  ", count: level) + "\(key): \(value)\n"
+  }
+
+  mutating func open(_ key: String, level: Int = 0) { text += String(repeating: "  ", count: level) + "\(key):\n" }
+
+  mutating func item(_ value: String, level: Int) { text += String(repeating: "  ", count: level) + "- \(value)\n" }
+
+  // MARK: Sections
+
+  mutating func cluster(_ cluster: Scenario.Cluster) {
+    open("cluster")
+    add("nodes", Spelling.nodes(cluster), level: 1)
+    if !cluster.program.kind.replacesName { add("program", cluster.program.name, level: 1) }
+    let (key, settings) = cluster.program.settings.written(cluster.nodes)
+    if !settings.isEmpty { open(key, level: 1) }
+    for (key, value) in settings { add(key, value, level: 2) }
+    add("restart_after", Units.text(cluster.restartAfter), level: 1)
+    if let program = cluster.program.varied, !program.variantNames.isEmpty {
+      open("variants", level: 1)
+      for (place, name) in program.variantNames.enumerated() {
+        add(Spelling.word(name), Spelling.map([(key, Spelling.map(program.written(ofVariant: place)))]), level: 2)
+      }
+    }
+    if !cluster.zones.isEmpty { add("zones", Spelling.domains(cluster.zones, hosts), level: 1) }
+    if !cluster.racks.isEmpty { add("racks", Spelling.domains(cluster.racks, hosts), level: 1) }
+  }
+
+  mutating func network(_ network: NetworkPlan) {
+    open("network")
+    // The reader rejects a queue limit without a bandwidth.
+    var base = network.base.everything
+    if base.bandwidth == nil { base.queueLimit = nil }
+    // It also rejects settings for failed connections if streams open at once, and connection setup for datagrams.
+    if network.base.opensAtOnce { (base.setupTimeout, base.reconnect) = (nil, nil) }
+    if network.base.transport == .datagram { (base.setup, base.setupFailure) = (nil, nil) }
+    for (key, value) in LinkChange.keys.write(base) { add(key, value, level: 1) }
+    add("codec", network.encodesMessages ? "wire" : "typed", level: 1)
+    guard !network.exceptions.isEmpty else { return }
+    open("links", level: 1)
+    for exception in network.exceptions {
+      let ends = [("from", Spelling.hosts(exception.from, hosts)), ("to", Spelling.hosts(exception.to, hosts))]
+      item(Spelling.map(ends + LinkChange.keys.write(exception.change)), level: 2)
+    }
+  }
+
+  /// Writes a section with the settings of all hosts, followed by the exceptions.
+  mutating func perHost<Profile>(
+    _ section: String, _ settings: Scenario.PerHost<Profile>, more: Spelling.Pairs = [],
+    _ spell: (Profile) -> Spelling.Pairs
+  ) {
+    open(section)
+    for (key, value) in spell(settings.base) + more { add(key, value, level: 1) }
+    guard !settings.exceptions.isEmpty else { return }
+    open("hosts", level: 1)
+    for exception in settings.exceptions {
+      item(
+        Spelling.map([("nodes", Spelling.hosts(exception.hosts, hosts))] + spell(exception.profile)), level: 2)
+    }
+  }
+
+  mutating func workload(_ settings: Spelling.Pairs) {
+    open("workload")
+    for (key, value) in settings { add(key, value, level: 1) }
+  }
+
+  mutating func faults(_ faults: [PlannedFault]) {
+    guard !faults.isEmpty else { return add("faults", "[]") }
+    open("faults")
+    let context = FaultContext(hosts: hosts)
+    for (position, fault) in faults.enumerated() {
+      var terms = FaultTerms(id: fault.id, name: fault.name, choiceKey: fault.choiceKey)
+      switch fault.schedule {
+      case .once(let at, let until, let action):
+        (terms.at, terms.length) = (at, until > at ? until - at : nil)
+        let action = action.fault.written(context)
+        guard isBrief else {
+          item(FaultTerms.once.write(terms) + action)
+          continue
+        }
+        // On one line, without default values, and beginning with the time.
+        if fault.id == UInt32(position + 1) { terms.id = nil }
+        if fault.name == hosts.name(fault.schedule) { terms.name = nil }
+        let pairs = FaultTerms.once.write(terms)
+        let isTime = { (pair: (key: String, value: String)) in pair.key == "at" || pair.key == "for" }
+        let shown = action.filter { !($0.key == "hold" && $0.value == "false") }
+        item(Spelling.map(pairs.filter(isTime) + shown + pairs.filter { !isTime($0) }), level: 1)
+      case .repeating(let nemesis):
+        (terms.every, terms.between) = (nemesis.every, (nemesis.from - .zero)..<(nemesis.to - .zero))
+        (terms.swarms, terms.oneAtATime) = (nemesis.swarms, nemesis.oneAtATime)
+        item(FaultTerms.repeating.write(terms))
+        open("one_of", level: 2)
+        for branch in nemesis.branches {
+          let terms = FaultTerms(length: branch.duration > .zero ? branch.duration : nil, weight: branch.weight)
+          item(Spelling.map(branch.action.fault.written(context) + FaultTerms.branch.write(terms)), level: 3)
+        }
+      }
+    }
+  }
+
+  /// An element of a list, with a line for each key.
+  private mutating func item(_ pairs: Spelling.Pairs) {
+    item("\(pairs[0].key): \(pairs[0].value)", level: 1)
+    for (key, value) in pairs.dropFirst() { add(key, value, level: 2) }
+  }
+
+  mutating func choices(_ choices: [NamedChoice]) {
+    guard !choices.isEmpty else { return }
+    open("choices")
+    for choice in choices { item(Spelling.map(Spelling.choice(choice, hosts)), level: 1) }
+  }
+
+  mutating func expectations(_ expectations: [Scenario.Expectation]) {
+    open("expect")
+    for expectation in expectations { item(ExpectationTerms.text(expectation), level: 1) }
+  }
+}

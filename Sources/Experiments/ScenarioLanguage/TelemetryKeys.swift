@@ -1,0 +1,203 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineTelemetry
+import FaultlineWorld
+
+extension TelemetrySettings {
+  /// More samples would take gigabytes.
+  package static func mostSamples(nodes: Int) -> Int64 { Int64(max(20, 15_000 / max(5, nodes))) }
+
+  static let keys = Section("How spans and metrics are recorded. It does not change the run.", TelemetrySettings())
+  {
+    Key("sampler", \.sampler, .sampler, "Which spans are recorded.")
+      .otherwise("all spans").page("telemetry.md#sampling")
+    Key("tail", \.tail, TailSampler.keys.format, TailSampler.keys.explanation).listing(TailSampler.keys).otherwise(
+      "all traces")
+    Key(
+      "propagation", \.propagation, .propagation,
+      "The formats of trace headers, for all hosts or for each: `{n1: b3, n2: none, others: tracecontext}`."
+    ).page("telemetry.md#propagation")
+    Key("header_loss", \.headerLoss, .percentage, "The share of spans whose headers do not reach a receiver.")
+    Key(
+      "trace_state", \.traceState, .traceState,
+      "The `tracestate` header with which operations begin: `vendor=value`."
+    )
+    .written { !$0.traceState.header.isEmpty }.otherwise("none")
+    Key(
+      "baggage", \.baggage, .baggage,
+      "The baggage with which operations begin. Each span that it reaches has it as attributes.")
+    Key(
+      "interval", \.interval, .positiveDuration,
+      "The time between two samples of the metrics, in whole milliseconds."
+    )
+    .otherwise("`1s`, or more in long runs and large clusters")
+    Key(
+      "series_limit", \.seriesLimit, .integer(1...1_000_000),
+      "The maximum number of series of one metric. Further ones are summed up in a series with the label `otel_metric_overflow`."
+    )
+    Key(
+      "histograms", \.histogramsAreExponential, .word(["explicit": false, "exponential": true]),
+      "The buckets of histograms in OTLP: `explicit` or `exponential`.")
+  }
+
+  /// Applies the rules that depend on other sections.
+  func check(_ field: Field, _ hosts: Hosts, lasting duration: Nanoseconds) throws(ScenarioError) {
+    for (name, entry) in field.inner("propagation")?.entries ?? []
+    where name != "others" && hosts.number(of: name) == nil {
+      throw entry.keyError("there is no such host; expected the name of a node or a client, or 'others'")
+    }
+    guard let interval, let field = field.inner("interval") else { return }
+    let most = Self.mostSamples(nodes: hosts.nodes.count)
+    guard interval.count % 1_000_000 == 0, duration.count / interval.count <= most else {
+      throw field.mismatch(
+        expected: "whole milliseconds that divide the run into at most \(most) samples")
+    }
+  }
+}
+
+extension TailSampler {
+  fileprivate static let keys = Section(
+    "Which of the recorded traces are kept after the run.", TailSampler()
+  ) {
+    Key("errors", \.keepsErrors, .flag, "Whether traces with an error are kept.")
+    Key("violations", \.keepsViolations, .flag, "Whether violations are kept, with the traces that they link to.")
+    Key(
+      "slowest", \.slowest, .percentage,
+      "The share of the longest traces that is kept, for each type of first span.")
+    Key("ratio", \.ratio, .percentage, "The share of all other traces that is kept.")
+  }
+}
+
+extension Sampler {
+  fileprivate static let words = ["always_on", "always_off"]
+  private static let kinds = ["ratio", "rate", "parent_based", "by_name"]
+  /// The schema does not descend into nested samplers.
+  private static let inner = Format(
+    read: Sampler.init, write: \.text, schema: ["anyOf": [["enum": .words(words)], ["type": "object"]]])
+
+  private static let branches = Section("A sampler for each kind of parent.", Branches()) {
+    Key("root", \.root, inner, "For spans without a parent.")
+    Key("remote_sampled", \.remoteSampled, inner, "For a sampled parent in another process.")
+    Key("remote_not_sampled", \.remoteNotSampled, inner, "For another parent in another process.")
+    Key("local_sampled", \.localSampled, inner, "For a sampled parent in the same process.")
+    Key("local_not_sampled", \.localNotSampled, inner, "For another parent in the same process.")
+  }
+
+  fileprivate static var schema: SchemaValue {
+    let values: [SchemaValue] = [
+      Format.percentage.schema, Format.rate.schema, branches.schema,
+      ["type": "object", "additionalProperties": inner.schema],
+    ]
+    return [
+      "anyOf": [["enum": .words(words)], ScenarioSchema.map("A sampler.", zip(kinds, values).map { ($0, $1) })]
+    ]
+  }
+
+  fileprivate init(_ field: Field) throws(ScenarioError) {
+    guard field.entries != nil else {
+      let expected = "always_on, always_off, or a map with \(alternatives(Self.kinds))"
+      guard let place = Self.words.firstIndex(of: try field.text(expected)) else {
+        throw field.mismatch(expected: expected)
+      }
+      self = place == 0 ? .alwaysOn : .alwaysOff
+      return
+    }
+    let (kind, value) = try FieldReader(field.value, name: field.name, keys: Self.kinds).exactlyOne(of: Self.kinds)
+    switch kind {
+    case "ratio": self = .ratio(try value.percentage())
+    case "rate": self = .rate(try Format.rate.read(value))
+    case "parent_based": self = .parentBased(try Self.branches.read(value))
+    default:
+      guard let entries = value.entries else {
+        throw value.mismatch(expected: "a map such as {put: always_on, others: always_off}")
+      }
+      let known = SpanType.allCases.map(\.definition.name.description)
+      var rules: [Rule] = []
+      for (name, entry) in entries where name != "others" {
+        guard name != "operation" else {
+          throw entry.keyError("expected the name of the operation itself, such as put")
+        }
+        // The names of operations have no dot, and each program has its own.
+        guard !name.contains(".") || known.contains(name) else {
+          throw entry.keyError("no span has this name" + suggestion(for: name, among: known))
+        }
+        rules.append(Rule(name, try Sampler(entry)))
+      }
+      self = .byName(rules, others: try value.inner("others").map(Sampler.init) ?? .alwaysOn)
+    }
+  }
+
+  fileprivate var text: String {
+    switch self {
+    case .alwaysOn: "always_on"
+    case .alwaysOff: "always_off"
+    case .ratio(let ratio): "{ratio: \(Units.text(ratio))}"
+    case .rate(let rate): "{rate: \(Format.rate.write(rate))}"
+    case .parentBased(let branches): "{parent_based: \(Spelling.map(Self.branches.write(branches)))}"
+    case .byName(let rules, let others):
+      "{by_name: \(Spelling.map(rules.map { (Spelling.quoted($0.name), $0.sampler.text) } + [("others", others.text)]))}"
+    }
+  }
+}
+
+extension Format<Sampler> {
+  package static let sampler = Format(read: Sampler.init, write: \.text, schema: Sampler.schema)
+}
+
+extension Format<[Propagator]> {
+  private static let words = Propagator.allCases.map(\.rawValue) + ["none"]
+
+  package static let propagators = Format(
+    read: { field throws(ScenarioError) in
+      var all: [Propagator] = []
+      for element in try field.oneOrMore(alternatives(words)) {
+        if let each = Propagator(rawValue: try element.word(of: words)), !all.contains(each) { all.append(each) }
+      }
+      return all
+    },
+    write: { $0.isEmpty ? "none" : Spelling.list($0.map(\.rawValue)) },
+    schema: ["anyOf": [["enum": .words(words)], ["type": "array", "items": ["enum": .words(words)]]]])
+}
+
+extension Format<TelemetrySettings.Propagation> {
+  private static let list = Format<[Propagator]>.propagators
+
+  fileprivate static let propagation = Format(
+    read: { field throws(ScenarioError) in
+      var propagation = Value()
+      for (name, entry) in field.entries ?? [("others", field)] { propagation.hosts[name] = try list.read(entry) }
+      propagation.others = propagation.hosts.removeValue(forKey: "others") ?? propagation.others
+      return propagation
+    },
+    write: { propagation in
+      let hosts = propagation.hosts.sorted { $0.key < $1.key }.map { (Spelling.word($0.key), list.write($0.value)) }
+      let others = list.write(propagation.others)
+      return hosts.isEmpty ? others : Spelling.map(hosts + [("others", others)])
+    },
+    schema: ["anyOf": [list.schema, ["type": "object", "additionalProperties": list.schema]]])
+}
+
+extension Format<TraceState> {
+  fileprivate static let traceState = Format(
+    read: { field throws(ScenarioError) in
+      let expected = "up to 32 members such as vendor=value, with commas between them and different lowercase keys"
+      guard let state = TraceState(try field.text(expected)) else { throw field.mismatch(expected: expected) }
+      return state
+    },
+    write: { Spelling.quoted($0.header) }, schema: ["type": "string"])
+}
+
+extension Format<Baggage> {
+  fileprivate static let baggage = Format(
+    read: { field throws(ScenarioError) in
+      guard let entries = field.entries else { throw field.mismatch(expected: "a map such as {tenant: blue}") }
+      var baggage = Baggage()
+      for (key, entry) in entries where !baggage.append(key, try entry.text("a text")) {
+        throw entry.keyError(
+          "expected a key without spaces and separators, and at most 180 members of 8192 bytes in all")
+      }
+      return baggage
+    },
+    write: { Spelling.map($0.members.map { (Spelling.quoted($0.key), Spelling.quoted($0.value)) }) },
+    schema: Format<[String: String]>.texts.schema)
+}

@@ -1,0 +1,25 @@
+import FaultlineLanguage
+
+extension Tree {
+  private static let mostBases = 8
+
+  /// Replaces the key `extends` by the top-level keys of the file that it names, except those that this scenario has itself.
+  mutating func extend(depth: Int = 0) throws(ScenarioError) {
+    guard case .map(let own) = content, let entry = own.first(where: { $0.key == "extends" }) else { return }
+    let field = Field(name: entry.key, keyPlace: entry.place, value: entry.value)
+    let name = try field.text("the path of another scenario")
+    guard depth < Self.mostBases else {
+      throw field.error("more than \(Self.mostBases) scenarios extend each other; expected no cycle")
+    }
+    let path = name.hasPrefix("/") ? name : entry.place.folder + name
+    let text: String
+    do { text = try SourceText.read(path: path) } catch { throw field.error("\(error)") }
+    var base = try YAMLTree.read(text: text, file: path)
+    try base?.extend(depth: depth + 1)
+    guard case .map(let inherited)? = base?.content else {
+      throw field.mismatch(expected: "a file with a scenario")
+    }
+    let kept = inherited.filter { entry in entry.key != "name" && !own.contains { $0.key == entry.key } }
+    content = .map(own.filter { $0.key != "extends" } + kept)
+  }
+}

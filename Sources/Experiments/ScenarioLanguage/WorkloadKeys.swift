@@ -1,0 +1,200 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineScenarios
+import FaultlineWorkloads
+
+extension Scenario.WorkloadPlan {
+  /// The keys that only some clients have.
+  private static let clientKeys = ["reads", "value_size", "sessions", "retry"]
+  /// The keys that clients which choose their operations do not have.
+  private static let generatorKeys = ["rate", "think", "in_flight", "timeout", "final_reads", "only"]
+
+  /// The keys of all workloads and clients, for the documentation and the JSON Schema.
+  static let allKeys = keys(Register(), Units.longestDuration, ownKeys: AnyWorkload.all.flatMap { $0.erasedKeys })
+
+  /// Reads the section `workload`.
+  init(_ field: Field, _ program: ProgramDescription, _ duration: Nanoseconds) throws(ScenarioError) {
+    guard let client = program.client else {
+      throw ScenarioError(
+        at: field.keyPlace, "the program '\(program.name)' has no clients, and so takes no workload; remove it")
+    }
+    let fields = try FieldReader(field.value, name: field.name, keys: Self.allKeys.names)
+    let types = client.workloads.map { $0.name } + client.aliases.keys.sorted()
+    guard let type = try fields.optional("type")?.word(of: types) ?? client.standard,
+      let workload = client.workloads.first(where: { $0.name == client.aliases[type] ?? type })
+    else { throw field.error("there is no `type`; expected \(alternatives(types))") }
+    let keys = Self.keys(workload, duration, ownKeys: workload.erasedKeys)
+    for key in Self.allKeys.names where !keys.names.contains(key) || !Self.has(key, workload, client) {
+      guard let field = fields.optional(key) else { continue }
+      throw field.keyError("the workload '\(type)' has no such key with the program '\(program.name)'; remove it")
+    }
+    self = try keys.read(fields)
+    guard let missing = operations.base.functions.first(where: { !client.functions.contains($0) }) else { return }
+    let names = Register.functions.filter(client.functions.contains).map(\.name.description)
+    throw (field.inner("mix")?.inner("\(missing.name)") ?? field).keyError(
+      "the clients of '\(program.name)' have no operation '\(missing.name)'; expected \(alternatives(names))")
+  }
+
+  /// Returns the section as YAML.
+  func written(for client: ClientDescription) -> Spelling.Pairs {
+    let workload = operations.base
+    let type = workload.name == client.standard ? [] : [(key: "type", value: Spelling.word(workload.name))]
+    let keys = Self.keys(workload, Units.longestDuration, ownKeys: workload.erasedKeys)
+    return type + keys.write(self).filter { Self.has($0.key, workload, client) }
+  }
+
+  private static func has(_ key: String, _ workload: any Workload, _ client: ClientDescription) -> Bool {
+    clientKeys.contains(key) ? client.keys.contains(key) : workload.isGenerated || !generatorKeys.contains(key)
+  }
+
+  /// - Parameter ownKeys: the keys that belong to workloads. Of several with one name, the first counts.
+  private static func keys(_ workload: any Workload, _ duration: Nanoseconds, ownKeys: [Key<AnyWorkload>])
+    -> Section<Self>
+  {
+    let types =
+      AnyWorkload.all.map { $0.name } + Scenario.programs.flatMap { $0.about.client?.aliases.keys.sorted() ?? [] }
+    var names: Set<String> = []
+    let ownKeys = ownKeys.filter { names.insert($0.name).inserted }
+    return Section(
+      "The operations that clients send to the cluster. Either `rate` or `think` is required.",
+      Self(workload, calls: CallPolicy.keys(within: .seconds(1)).standard, stop: .zero + duration)
+    ) {
+      Key(
+        "type", ["enum": .words(types)],
+        "What the clients do, such as `register`, `counter` or `broadcast`. A program can run each workload whose operations its client has."
+      ).otherwise("`register` for `raft-kv`").page("workloads.md")
+      Key(
+        "clients", \.clients, .integer(1...1_000),
+        "The number of clients, up to 1,000. They are named `c1`, `c2` and so on, and each has its own host.")
+      Key(
+        "rate", \.rate, .rate,
+        "The rate of operations over all clients, as a Poisson process. Each operation goes to a random live client."
+      ).otherwise("required without `think`")
+      Key(
+        "think", \.think, .duration,
+        "How long a client waits after the end of an operation before it starts the next one."
+      ).otherwise("required without `rate`")
+      Key(
+        "in_flight", \.inFlight, .integer(1...10_000),
+        "The number of operations that each client has in flight at the same time. Only with `think`."
+      ).otherwise("1")
+      ownKeys.map { $0.within(\Self.operations) }
+      Key(
+        "reads", \.reads, .reads,
+        "How servers of `raft-kv` answer a read: one kind of read, or a map with the shares of several kinds."
+      ).page("scenarios.md#operations")
+      Key("value_size", \.valueSize, .size(8...65_536), "The size of each value that is written to `raft-kv`.")
+      Key(
+        "timeout", \.timeout, .positiveDuration,
+        "The time limit of an operation, including its retries. If no answer arrives in time, the outcome is unknown."
+      )
+      Key(
+        "sessions", \.usesSessions, .flag,
+        "Whether clients of `raft-kv` write within sessions, so that a repeated request is applied only once.")
+      Key(
+        "retry", \.calls, { CallPolicy.keys(within: $0?.timeout ?? .seconds(1)).format },
+        "How clients of `raft-kv` retry operations."
+      ).page("calls.md#a-call").listing(CallPolicy.keys(within: .seconds(1)))
+      Key(
+        "start", \.start, .moment,
+        "The time at which clients start to send operations, counted from the start of the run.")
+      Key(
+        "stop", \.stop, .moment,
+        "The time at which clients stop sending new operations, counted from the start of the run."
+      ).otherwise("the end of the run")
+      Key(
+        "final_reads", \.finalReads, .moment,
+        "The time at which clients begin to read everything, one read every 10 ms. It must not be before `stop`."
+      ).page("workloads.md#final-reads")
+      Key(
+        "only", \.only, .numbers,
+        "The numbers of the operations that clients send, in ascending order. All others are left out."
+      ).otherwise("all")
+    } check: { workload, fields throws(ScenarioError) in
+      try workload.check(fields, duration)
+    }
+  }
+
+  private mutating func check(_ fields: FieldReader, _ duration: Nanoseconds) throws(ScenarioError) {
+    if isGenerated, try fields.exactlyOne(of: ["rate", "think"]).key == "rate",
+      let inFlight = fields.optional("in_flight")
+    {
+      throw ScenarioError(at: inFlight.keyPlace, "\(inFlight.name) goes with 'think'; found it beside 'rate'")
+    }
+    if let field = fields.optional("final_reads"), let finalReads {
+      guard !operations.base.finalReads.isEmpty else {
+        throw field.keyError("the workload '\(operations.base.name)' has nothing to read; remove the key")
+      }
+      guard finalReads >= stop, finalReads < .zero + duration else {
+        throw field.mismatch(
+          expected: "a moment from `stop`, \(Spelling.moment(stop)), to before the end of the run")
+      }
+    }
+    if fields.optional("retry") == nil { calls = CallPolicy.keys(within: timeout).standard }
+    let (first, last) = (fields.optional("start"), fields.optional("stop"))
+    if let last, stop > .zero + duration {
+      throw last.mismatch(expected: "a moment within the duration of \(Units.text(duration))")
+    }
+    guard start >= stop else { return }
+    throw ScenarioError(
+      at: (first ?? last)?.value.place ?? fields.place,
+      "\(fields.name): the start, \(Spelling.moment(start)), is not before the stop, \(Spelling.moment(stop))")
+  }
+
+  // MARK: Pacing
+
+  fileprivate var rate: UInt64? {
+    get { if case .rate(let rate) = pacing { rate } else { nil } }
+    set { if let newValue { pacing = .rate(milliPerSecond: newValue) } }
+  }
+
+  fileprivate var think: Nanoseconds? {
+    get { if case .think(let time, _) = pacing { time } else { nil } }
+    set { if let newValue { pacing = .think(newValue, inFlight: inFlight ?? 1) } }
+  }
+
+  fileprivate var inFlight: Int? {
+    get { if case .think(_, let inFlight) = pacing { inFlight } else { nil } }
+    set { if let newValue, let think { pacing = .think(think, inFlight: newValue) } }
+  }
+}
+
+// MARK: - Shares
+
+extension Format<[UInt64]> {
+  /// The numbers of operations, in ascending order.
+  fileprivate static let numbers = Format(
+    read: { field throws(ScenarioError) in
+      var numbers: [UInt64] = []
+      for element in try field.list("a list of operations' numbers") {
+        let number = try element.integer(in: 0...UInt64.max)
+        guard numbers.last.map({ $0 < number }) ?? true else {
+          throw element.mismatch(expected: "numbers in ascending order, each once")
+        }
+        numbers.append(number)
+      }
+      return numbers
+    },
+    write: { Spelling.list($0.map { "\($0)" }) },
+    schema: ["type": "array", "items": ["type": "integer", "minimum": 0]])
+
+  /// The shares of the read modes, in thousandths of a percent.
+  fileprivate static var reads: Format {
+    let names = ReadMode.allCases.map(\.name.description)
+    let shares = shares(names)
+    return Format(
+      read: { field throws(ScenarioError) in
+        var weights = [UInt64](repeating: 0, count: names.count)
+        if case .map = field.value.content {
+          weights = try shares.read(field)
+        } else {
+          let word = try field.word(of: names)
+          weights[names.firstIndex(of: word)!] = 100_000
+        }
+        return weights
+      },
+      write: { weights in weights.firstIndex(of: 100_000).map { names[$0] } ?? shares.write(weights) },
+      schema: ["anyOf": [["enum": .words(names)], shares.schema]])
+  }
+}

@@ -1,0 +1,272 @@
+import FaultlineLanguage
+import Yams
+
+/// Parses YAML with Yams. Every text results in a `Tree` or an error, and the use of memory is proportional to the
+/// text.
+///
+/// Yams expands aliases without a limit and compares mapping keys in depth, so that a few lines with aliases in keys
+/// could keep it busy for years. Therefore the characters that begin aliases (`*`) and complex keys (`?`) are replaced,
+/// before parsing, by characters that no source contains. Aliases are then resolved here, with a limit. libyaml itself
+/// stops at 1,000 levels of nesting.
+package struct YAMLTree {
+  /// The maximum number of alias expansions in a file.
+  static let aliasLimit = 1_000
+  /// The maximum number of nested lists and maps.
+  static let nestingLimit = 64
+
+  private static let aliasMark: Unicode.Scalar = "\u{10FFFD}"
+  private static let keyMark: Unicode.Scalar = "\u{10FFFC}"
+  private static let keyLetters: [Unicode.Scalar] = ["\u{10FFF0}", "\u{10FFF1}", "\u{10FFF2}", "\u{10FFF3}"]
+
+  private let file: String
+  /// The number of columns before the text.
+  private let indent: Int
+  /// The column after the end of a text of one line; nil if the text has several lines.
+  private let end: Int?
+  private var anchors: [String: Tree] = [:]
+  private var expansions = 0
+
+  private init(text: String, file: String, indent: Int) {
+    self.file = file
+    self.indent = indent
+    end = text.utf8.contains(UInt8(ascii: "\n")) ? nil : indent + text.unicodeScalars.count + 1
+  }
+
+  /// Parses a text that `SourceText` has checked. Returns its only document; nil if there is none.
+  ///
+  /// - Parameter indent: the number of columns before the text in the user's input, for texts of one line.
+  /// - Throws: an error at the first position that is not valid YAML, or that uses a feature that scenarios do not
+  ///   allow.
+  package static func read(text: String, file: String, indent: Int = 0) throws(ScenarioError) -> Tree? {
+    var reading = YAMLTree(text: text, file: file, indent: indent)
+    let masked = masked(text)
+    let parser: Parser
+    let root: Node?
+    do {
+      parser = try Parser(yaml: masked, resolver: .basic, encoding: .utf8)
+      root = try parser.singleRoot()
+    } catch {
+      throw reading.complaint(about: error, in: masked)
+    }
+    // The nodes have weak references to anchors that the parser owns.
+    defer { withExtendedLifetime(parser) {} }
+    guard let root else { return nil }
+    return try reading.tree(root, depth: 0)
+  }
+
+  // MARK: Masks
+
+  /// Replaces each character that may begin an alias or a complex key by a placeholder. Positions do not change.
+  private static func masked(_ text: String) -> String {
+    var result = String.UnicodeScalarView()
+    let scalars = Array(text.unicodeScalars)
+    for (index, scalar) in scalars.enumerated() {
+      switch scalar {
+      case "*": result.append(aliasMark)
+      case "?" where index + 1 == scalars.count || scalars[index + 1].properties.isWhitespace:
+        result.append(keyMark)
+      default: result.append(scalar)
+      }
+    }
+    return String(result)
+  }
+
+  private static func unmasked(_ text: String) -> String {
+    var result = String.UnicodeScalarView()
+    for scalar in text.unicodeScalars {
+      result.append(scalar == aliasMark ? "*" : scalar == keyMark ? "?" : scalar)
+    }
+    return String(result)
+  }
+
+  // MARK: Nodes
+
+  private func place(_ mark: Mark?) -> Place {
+    guard let mark else { return Place(file: file) }
+    // If the last line has no line break, libyaml adds one, and reports a missing end on the line after it.
+    if let end, mark.line > 1 { return Place(file: file, column: end) }
+    return Place(file: file, line: mark.line, column: mark.line == 1 ? mark.column + indent : mark.column)
+  }
+
+  private mutating func tree(_ node: Node, depth: Int) throws(ScenarioError) -> Tree {
+    let place = place(node.mark)
+    try refuseTag(node.tag.rawValue, at: place)
+    var tree: Tree
+    switch node {
+    case .scalar(let scalar):
+      let plain = scalar.style == .plain
+      if plain { try refuseComplexKey(scalar, at: place) }
+      if plain, scalar.string.unicodeScalars.first == Self.aliasMark {
+        tree = try expansion(of: String(scalar.string.unicodeScalars.dropFirst()), at: place, depth: depth)
+      } else {
+        tree = Tree(place: place, content: .text(Self.unmasked(scalar.string), plain: plain))
+      }
+    case .sequence(let sequence):
+      try refuseDepth(depth + 1, at: place)
+      var elements: [Tree] = []
+      for element in sequence { elements.append(try self.tree(element, depth: depth + 1)) }
+      tree = Tree(place: place, content: .list(elements))
+      tree.height = 1 + (elements.map(\.height).max() ?? 0)
+      tree.aliases = elements.reduce(0) { $0 + $1.aliases }
+    case .mapping(let mapping):
+      try refuseDepth(depth + 1, at: place)
+      let entries = try entries(mapping, depth: depth + 1)
+      tree = Tree(place: place, content: .map(entries))
+      tree.height = 1 + (entries.map(\.value.height).max() ?? 0)
+      tree.aliases = entries.reduce(0) { $0 + $1.value.aliases }
+    case .alias:
+      throw ScenarioError(at: place, "this alias cannot be read; expected a value")
+    }
+    // The anchor is only defined after its value is complete, so a value cannot contain itself.
+    if let anchor = node.anchor { anchors[anchor.rawValue] = tree }
+    return tree
+  }
+
+  private mutating func entries(_ mapping: Node.Mapping, depth: Int) throws(ScenarioError) -> [Tree.Entry] {
+    var entries: [Tree.Entry] = []
+    var seen: Set<String> = []
+    for (key, value) in mapping {
+      let place = place(key.mark)
+      guard case .scalar(let scalar) = key, scalar.string.unicodeScalars.first != Self.aliasMark else {
+        throw ScenarioError(at: place, "found a list, a map or an alias as a key; expected a word")
+      }
+      try refuseTag(scalar.tag.rawValue, at: place)
+      if scalar.style == .plain { try refuseComplexKey(scalar, at: place) }
+      let name = Self.unmasked(scalar.string)
+      guard name != "<<" else {
+        throw ScenarioError(at: place, "merge keys ('<<') are not allowed in a scenario; write the keys out")
+      }
+      guard seen.insert(name).inserted else { throw duplicate(name, at: place) }
+      entries.append(Tree.Entry(key: name, place: place, value: try tree(value, depth: depth)))
+    }
+    return entries
+  }
+
+  private mutating func expansion(of name: String, at place: Place, depth: Int) throws(ScenarioError) -> Tree {
+    guard let target = anchors[name] else {
+      throw ScenarioError(
+        at: place,
+        "found alias \(quoted("*" + Self.unmasked(name))); expected one of an anchor that is complete before it")
+    }
+    expansions += 1 + target.aliases
+    guard expansions <= Self.aliasLimit else {
+      throw ScenarioError(at: place, "more than 1,000 alias expansions; a scenario has at most 1,000")
+    }
+    try refuseDepth(depth + target.height, at: place)
+    var tree = target
+    tree.aliases = 1 + target.aliases
+    return tree
+  }
+
+  private func refuseDepth(_ depth: Int, at place: Place) throws(ScenarioError) {
+    guard depth <= Self.nestingLimit else {
+      throw ScenarioError(at: place, "lists and maps are nested more than \(Self.nestingLimit) deep")
+    }
+  }
+
+  private func refuseComplexKey(_ scalar: Node.Scalar, at place: Place) throws(ScenarioError) {
+    guard scalar.string.unicodeScalars.first != Self.keyMark else {
+      throw ScenarioError(at: place, "found '?', which begins a complex key; expected a word as a key")
+    }
+  }
+
+  private func refuseTag(_ tag: String, at place: Place) throws(ScenarioError) {
+    let prefix = "tag:yaml.org,2002:"
+    if tag.isEmpty || tag == "!" || ["str", "seq", "map"].contains(where: { tag == prefix + $0 }) { return }
+    let short = tag.hasPrefix(prefix) ? "!!" + tag.dropFirst(prefix.count) : tag
+    throw ScenarioError(at: place, "the tag \(quoted(short)) is not allowed; scenarios have no tags")
+  }
+
+  private func duplicate(_ key: String, at place: Place) -> ScenarioError {
+    ScenarioError(at: place, "key \(quoted(key)) is there twice; expected it once")
+  }
+
+  // MARK: Yams errors
+
+  private func complaint(about error: any Error, in masked: String) -> ScenarioError {
+    guard let error = error as? YamlError else { return ScenarioError(at: Place(file: file), "this is not YAML") }
+    switch error {
+    case .scanner(let context, let problem, let mark, _), .parser(let context, let problem, let mark, _):
+      if problem.hasPrefix("Maximum nesting level") {
+        return ScenarioError(at: place(mark), "lists and maps are nested more than \(Self.nestingLimit) deep")
+      }
+      let words = [context?.text, problem].compactMap { $0 }.joined(separator: ", ")
+      return ScenarioError(at: place(mark), "this is not YAML: \(words)")
+    case .composer(_, let problem, let mark, _):
+      if problem.contains("another document") {
+        return ScenarioError(at: place(mark), "a second document begins here; a scenario file holds one")
+      }
+      return ScenarioError(at: place(mark), "this is not YAML: \(problem)")
+    case .duplicatedKeysInMapping(let keys, let context):
+      let key = keys.first ?? ""
+      let second = secondPlace(of: key, after: context.mark, in: masked) ?? context.mark
+      return duplicate(Self.unmasked(key), at: place(second))
+    default:
+      return ScenarioError(at: Place(file: file), "this is not YAML")
+    }
+  }
+
+  /// Finds the second position of a duplicate key, because Yams reports only the first one. The first key is
+  /// overwritten, and the text is parsed again. Either the second key is now unique in the map that contains the
+  /// overwritten one, or Yams reports it as the first of several. If Yams reports another duplicate key, that is
+  /// overwritten as well. This is tried a few times only, because it merely improves the position in the error.
+  private func secondPlace(of key: String, after first: Mark, in masked: String) -> Mark? {
+    var text = masked
+    var mark = first
+    // Each overwritten key gets a different letter, so that two of them cannot become duplicates.
+    for letter in Self.keyLetters {
+      text = Self.overwritten(text, at: mark, with: letter)
+      do {
+        let parser = try Parser(yaml: text, resolver: .basic, encoding: .utf8)
+        guard let root = try parser.singleRoot() else { return nil }
+        return twin(of: key, at: first, in: root)
+      } catch YamlError.duplicatedKeysInMapping(let keys, let context) {
+        if keys.first == key { return context.mark }
+        mark = context.mark
+      } catch {
+        return nil
+      }
+    }
+    return nil
+  }
+
+  /// Replaces the first letter of the key at `mark`. Columns do not change.
+  private static func overwritten(_ text: String, at mark: Mark, with letter: Unicode.Scalar) -> String {
+    var line = 1
+    var column = 1
+    var result = String.UnicodeScalarView()
+    var pending = true
+    for scalar in text.unicodeScalars {
+      let reached = line == mark.line && column >= mark.column
+      if pending, reached, scalar != "'", scalar != "\"" {
+        result.append(letter)
+        pending = false
+      } else {
+        result.append(scalar)
+      }
+      column += 1
+      if scalar == "\n" {
+        line += 1
+        column = 1
+      }
+    }
+    return String(result)
+  }
+
+  private func twin(of key: String, at first: Mark, in node: Node) -> Mark? {
+    switch node {
+    case .mapping(let mapping):
+      let marks = mapping.keys.compactMap(\.mark)
+      if marks.contains(where: { $0.line == first.line && $0.column == first.column }),
+        let second = mapping.keys.first(where: { $0.scalar?.string == key })
+      {
+        return second.mark
+      }
+      for (_, value) in mapping { if let found = twin(of: key, at: first, in: value) { return found } }
+    case .sequence(let sequence):
+      for element in sequence { if let found = twin(of: key, at: first, in: element) { return found } }
+    default: break
+    }
+    return nil
+  }
+}

@@ -1,0 +1,251 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineScenarios
+import FaultlineWorkloads
+import FaultlineWorld
+
+extension Shrinker {
+  // MARK: Expectations
+
+  /// Keeps only the expectation that failed.
+  mutating func keepPromise() {
+    let broken = best.findings.firstIndex { $0.outcome == .violated }
+    var scenario = best.scenario
+    if best.violations.isEmpty, let broken {
+      scenario.expectations = [scenario.expectations[broken]]
+    } else {
+      scenario.expectations = [.safety]
+    }
+    _ = take([scenario], "expectations")
+  }
+
+  private var isMeasured: Bool {
+    if case .measure? = best.scenario.expectations.first { best.scenario.expectations.count == 1 } else { false }
+  }
+
+  // MARK: Time
+
+  /// Ends the run right after the failure.
+  mutating func cutTail() {
+    guard !isMeasured else { return }
+    let duration = best.scenario.duration
+    let seen = best.violations.first?.at.nanoseconds ?? best.explanation?.culprit.end
+    // If the time of the failure is not known, fractions of the duration are tried.
+    let ends = seen.map { [Nanoseconds($0) + .milliseconds(1)] } ?? [duration / 4, duration / 2, duration / 4 * 3]
+    for end in ends where end < duration && end.count > 0 {
+      let cut = best.scenario.cut(to: end)
+      // Clients that would start after the new end may not be needed.
+      let isIdle = best.scenario.workload.map { $0.start >= .zero + end } ?? false
+      if take((isIdle ? [cut.withoutWorkload] : []) + [cut], "the end") != nil { return }
+    }
+  }
+
+  // MARK: Operations
+
+  mutating func minimiseOperations() {
+    // A measured expectation depends on all operations.
+    guard best.scenario.workload != nil, !isMeasured else { return }
+    let made = best.recording.history.filter { $0.kind == .invoke }.map(\.operation).sorted()
+    guard !made.isEmpty else { return }
+    if best.scenario.workload?.only != made {
+      guard take([best.scenario.with(operations: made)], "operations by number") != nil else { return }
+    }
+    let left = minimise(made, "operations") { $0.with(operations: $1) }
+    // If no operation is needed, the clients may not be needed either.
+    if left.isEmpty { _ = take([best.scenario.changed { $0.workload = nil }], "clients") }
+  }
+
+  // MARK: Parameters
+
+  /// Replaces settings that the seed chose for the whole run by their values, so that other seeds use the same ones.
+  mutating func settleDraws() {
+    let (seed, drifts) = (best.scenario.seed, best.recording.clockDrifts)
+    takeEach(
+      [
+        { scenario in
+          scenario.changed {
+            guard let settings = scenario.cluster.program.drawn else { return }
+            $0.cluster.program = .init(settings.drawn(by: seed, in: scenario))
+          }
+        },
+        { scenario in
+          guard scenario.clocks.base.slowest != scenario.clocks.base.fastest || !scenario.clocks.exceptions.isEmpty
+          else {
+            return scenario
+          }
+          return scenario.changed {
+            $0.clocks = .init(
+              base: .exact,
+              exceptions: drifts.enumerated().filter { $0.element != 0 }.map { host, drift in
+                .init(hosts: [NodeID(UInt32(host))], profile: ClockProfile(slowest: drift, fastest: drift))
+              })
+          }
+        },
+      ], "what the seed drew")
+  }
+
+  mutating func simplifyParameters() {
+    let ofProgram = best.scenario.cluster.program.drawn.map { type(of: $0).scenarioSimplifications } ?? []
+    let ofWorkload: [(Scenario) -> Scenario] = (best.scenario.workload?.operations.base.erasedSimplifications ?? [])
+      .map { change in { $0.changed { if $0.workload != nil { change(&$0.workload!.operations) } } } }
+    takeEach(
+      [
+        { $0.changed { $0.network = NetworkPlan() } },
+        { $0.changed { $0.network.exceptions = [] } },
+        { $0.changed { $0.network.base = .standard.with(transport: $0.network.base.transport) } },
+        { $0.changed { $0.network.base.latency = .constant(.milliseconds(1)) } },
+        { $0.changed { $0.network.base.duplication = .zero } },
+        { $0.changed { $0.network.base.reordering = .zero } },
+        { $0.changed { $0.network.base.loss = .zero } }, { $0.changed { $0.network.base.drop = .zero } },
+        { $0.changed { $0.network.base = $0.network.base.openingAtOnce } },
+        { $0.changed { $0.network.encodesMessages = false } },
+        { $0.changed { $0.disks = .init(base: .standard) } },
+        { $0.changed { $0.disks.base.sync = .constant(.milliseconds(1)) } },
+        { $0.changed { $0.disks.exceptions = [] } },
+        { $0.changed { $0.clocks = .init(base: .exact) } }, { $0.changed { $0.clocks.exceptions = [] } },
+        { $0.changed { $0.ties = .sequence } }, { $0.changed { $0.heals = .all } },
+        { $0.changed { ($0.cluster.zones, $0.cluster.racks) = ([], []) } },
+        { $0.changed { $0.schedule = .plan(.earliest) } },
+        { scenario in scenario.changed { $0.schedule = .plan(scenario.schedule.plan(seed: scenario.seed)) } },
+        { $0.changed { $0.cluster.restartAfter = .seconds(1) } },
+      ] + ofProgram + [
+        { $0.changed { $0.workload?.timeout = .seconds(1) } },
+        { $0.changed { $0.workload?.usesSessions = true } },
+        {
+          $0.changed {
+            $0.workload?.calls = CallPolicy(attemptTimeout: CallPolicy.attemptTimeout(within: .seconds(1)))
+          }
+        },
+      ] + ofWorkload + [
+        { $0.changed { $0.workload?.valueSize = 8 } },
+        { $0.changed { $0.workload?.reads = ReadMode.readIndex.alone } },
+        { $0.changed { $0.workload?.finalReads = nil } },
+      ], "parameters", seeds: 4)
+    _ = minimise(best.scenario.clocks.exceptions, "clocks") { scenario, exceptions in
+      scenario.changed { $0.clocks.exceptions = exceptions }
+    }
+    let clients = best.scenario.workload?.clients ?? 0
+    takeEach(
+      [1, 2, clients / 2].filter { $0 >= 1 && $0 < clients }.map { count in
+        { $0.changed { $0.workload?.clients = count } }
+      }, "clients", seeds: 8)
+  }
+
+  /// Tries to remove each node, beginning with the last one.
+  mutating func removeNodes() {
+    var place = best.scenario.cluster.nodes.count - 1
+    while place >= 0, best.scenario.cluster.nodes.count > 1, goesOn {
+      let node = place
+      takeEach([{ $0.without(node: node) }], "nodes", seeds: 8)
+      place -= 1
+    }
+  }
+}
+
+extension Scenario {
+  fileprivate func with(operations: [UInt64]) -> Scenario { changed { $0.workload?.only = operations } }
+
+  /// The scenario with an earlier end. Everything before the new end stays the same.
+  fileprivate func cut(to end: Nanoseconds) -> Scenario {
+    let last = Instant.zero + end
+    let faults = self.faults.compactMap { fault -> PlannedFault? in
+      var fault = fault
+      switch fault.schedule {
+      case .once(let at, let until, let action):
+        guard at < last else { return nil }
+        fault.schedule = .once(at: at, until: min(until, last), action)
+      case .repeating(var nemesis):
+        let longest = nemesis.branches.map(\.duration).max() ?? .zero
+        nemesis.to = min(nemesis.to, last - longest)
+        guard nemesis.from < nemesis.to else { return nil }
+        fault.schedule = .repeating(nemesis)
+      }
+      return fault
+    }
+    return changed {
+      $0.duration = end
+      $0.healAt = min($0.healAt, last)
+      if let workload = $0.workload {
+        // Clients that would start after the new end start at once instead. Without a workload, a scenario that expects
+        // only safety is invalid.
+        let start = workload.start < last ? workload.start : .zero
+        $0.workload?.start = start
+        $0.workload?.stop = max(min(workload.stop, last), start + Nanoseconds(1))
+      }
+      $0.faults = faults
+    }
+  }
+
+  fileprivate var withoutWorkload: Scenario {
+    changed {
+      $0.workload = nil
+      let nodes = $0.cluster.nodes.count
+      $0.clocks.exceptions.removeAll { $0.hosts.contains { $0.index >= nodes } }
+    }
+  }
+
+  /// The scenario without the node at this index. The nodes after it move up, and settings that concern only this node
+  /// are removed.
+  fileprivate func without(node: Int) -> Scenario {
+    func moved(_ host: NodeID) -> NodeID? {
+      host.index == node ? nil : host.index > node ? NodeID(host.rawValue - 1) : host
+    }
+    // Zones and racks are replaced by their nodes, because their numbers change if another one becomes empty.
+    func moved(_ action: FaultAction) -> FaultAction? {
+      let named = action.mapSelectors { selector in
+        guard case .domain(let domain, .number(let number)) = selector else { return selector }
+        return .hosts((domain == .zone ? cluster.zones : cluster.racks)[number].hosts)
+      }
+      return named?.mapHosts(moved)
+    }
+    func moved(_ domains: [HostGroup]) -> [HostGroup] {
+      var domains = domains
+      for place in domains.indices { domains[place].hosts = domains[place].hosts.compactMap(moved) }
+      return domains.filter { !$0.hosts.isEmpty }
+    }
+    let faults = self.faults.compactMap { fault -> PlannedFault? in
+      var fault = fault
+      switch fault.schedule {
+      case .once(let at, let until, let action):
+        guard let action = moved(action) else { return nil }
+        fault.schedule = .once(at: at, until: until, action)
+      case .repeating(var nemesis):
+        nemesis.branches = nemesis.branches.compactMap { branch in
+          moved(branch.action).map { .init(action: $0, duration: branch.duration, weight: branch.weight) }
+        }
+        guard !nemesis.branches.isEmpty else { return nil }
+        fault.schedule = .repeating(nemesis)
+      }
+      return fault
+    }
+    return changed {
+      $0.cluster.nodes = $0.cluster.program.kind.nodeNames(count: $0.cluster.nodes.count - 1)
+      if let settings = $0.cluster.program.settings.without(node: node) {
+        $0.cluster.program = ProgramChoice(settings)
+      }
+      $0.network.exceptions = $0.network.exceptions.map {
+        .init(from: $0.from.compactMap(moved), to: $0.to.compactMap(moved), change: $0.change)
+      }.filter { !$0.from.isEmpty && !$0.to.isEmpty }
+      $0.disks.exceptions = $0.disks.exceptions.map {
+        .init(hosts: $0.hosts.compactMap(moved), profile: $0.profile)
+      }
+      .filter { !$0.hosts.isEmpty }
+      $0.clocks.exceptions = $0.clocks.exceptions.map {
+        .init(hosts: $0.hosts.compactMap(moved), profile: $0.profile)
+      }
+      .filter { !$0.hosts.isEmpty }
+      ($0.cluster.zones, $0.cluster.racks) = (moved($0.cluster.zones), moved($0.cluster.racks))
+      $0.choices = []
+      $0 = $0.with(faults: faults)
+    }
+  }
+}
+
+extension LinkProfile {
+  fileprivate func with(transport: Transport) -> LinkProfile {
+    var profile = self
+    profile.transport = transport
+    return profile
+  }
+}

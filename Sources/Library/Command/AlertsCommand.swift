@@ -1,0 +1,138 @@
+import ArgumentParser
+import Faultline
+import FaultlineExperiments
+import FaultlineObservability
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
+
+/// `faultline alerts`: rehearses alerting rules on simulated incidents.
+struct AlertsCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "alerts", abstract: "Test Prometheus alerting rules on the faults of scenarios.",
+    discussion: """
+      Runs each seed with and without its faults, and lets Prometheus' promtool evaluate the rules on the metrics. \
+      Prints which fault fires which alert after how long, which incidents fire none, and which alerts fire without a \
+      fault. Exit codes: 0 every alert was judged · 2 an alert could not be judged, for example because its metric does \
+      not exist · 65 bad rules or scenarios · 69 promtool is missing.
+      """)
+
+  enum Format: String, ExpressibleByArgument, CaseIterable { case text, markdown, json }
+
+  @Argument(help: "A Prometheus rule file.", completion: .file(extensions: ["yaml", "yml"]))
+  var rules: String
+
+  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  var paths: [String]
+
+  @Option(
+    help: ArgumentHelp("Run each scenario with every seed from A to B, instead of its own.", valueName: "A..B"))
+  var seeds: SeedRange?
+
+  @Option(
+    help: ArgumentHelp(
+      "Divide the durations in the rules by this number, and telemetry.interval too, which is then 30s by default. With 60, minutes become seconds.",
+      valueName: "factor"))
+  var shorten: Int64?
+
+  @Option(
+    help: ArgumentHelp(
+      "Store the first run of each scenario below this folder, with alerts on its page.", valueName: "dir"))
+  var out: String?
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: "The form of the result on standard output.")
+  var format: Format = .text
+
+  @Flag(help: "Print only the result and errors, no progress.")
+  var quiet = false
+
+  @OptionGroup var jobs: Jobs
+
+  func validate() throws {
+    guard (1...30_000).contains(shorten ?? 1) else {
+      throw ValidationError("--shorten is a number from 1 to 30000")
+    }
+  }
+
+  func run() async throws {
+    Interruption.listen()
+    let engine = try RuleEngine(path: rules, shortenedBy: shorten ?? 1) { Interruption.isRequested }
+    let files = try ScenarioFiles.read(paths, settings: settings.texts)
+    for file in files { _ = try interval(of: file) }
+    let runs = PlannedRun.all(files, seed: nil, seeds: seeds)
+    let (store, runsPerFile) = (out.map(RunStore.init), runs.count / files.count)
+    try store?.prepare()
+    let display = ProgressDisplay(isOn: !quiet, runs: UInt64(runs.count))
+    defer { display.clear() }
+    var scenarios = files.map { (name: $0.scenario.name, runs: [RehearsedRun]()) }
+    try await inOrder(count: runs.count, jobs: jobs.count) { index in
+      Result { try rehearse(runs[index], engine, index % runsPerFile == 0 ? store : nil, display) }
+    } take: { index, result in
+      scenarios[index / runsPerFile].runs.append(try result.get())
+    }
+    display.clear()
+    let report = RehearsalReport(scenarios, engine.rules)
+    if format == .json {
+      try Terminal.write(JSONText.document(report, .indented))
+    } else {
+      try Terminal.print(report.text(isMarkdown: format == .markdown))
+    }
+    if !report.isConclusive { throw ExitCode(Verdict.inconclusive.exitCode) }
+  }
+
+  private func interval(of file: ScenarioFile) throws -> Nanoseconds {
+    let scenario = file.scenario
+    guard let shorten else { return scenario.telemetry.interval ?? scenario.usualSamplingInterval }
+    let interval = Nanoseconds.milliseconds(
+      max(1, (scenario.telemetry.interval ?? .seconds(30)).count / 1_000_000 / shorten))
+    let (samples, most) = (
+      scenario.duration.count / interval.count, TelemetrySettings.mostSamples(nodes: scenario.cluster.nodes.count)
+    )
+    guard samples <= most else {
+      throw CommandError(
+        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(most)")
+    }
+    return interval
+  }
+
+  private func rehearse(_ planned: PlannedRun, _ engine: RuleEngine, _ store: RunStore?, _ display: ProgressDisplay)
+    throws -> RehearsedRun
+  {
+    var scenario = planned.file.scenario
+    // The rules are to see all of an incident, even one that violates an invariant.
+    scenario.onViolation = .continue
+    let interval = try interval(of: planned.file)
+    scenario.telemetry.interval = interval
+    func evaluate(_ scenario: Scenario, spans: Bool) throws -> (RunResult, RuleEngine.Evaluation) {
+      let run = Run(scenario, seed: planned.seed, telemetry: TelemetryPlan(scenario, spans: spans))
+      let result = try run.perform(isDrawn: spans, progress: display.follow(scenario))
+      return (result, try engine.evaluate(result.telemetry, every: interval))
+    }
+    let start = ContinuousClock.now
+    let (result, evaluation) = try evaluate(scenario, spans: store != nil)
+    if let store {
+      let summary = result.summary(
+        version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
+      let alerts = RunStore.File(FiringAlert.file, JSONText.document(evaluation.firings.map(\.alert), .indented))
+      let folder = try store.keep(result, summary, draws: result.events <= Run.mostDrawnEvents, adding: [alerts]) {
+        !Interruption.isRequested
+      }
+      display.clear()
+      if !quiet { Terminal.tell("\(DrawnRun.attachment(in: folder))\n") }
+    }
+    defer { display.finishRun() }
+    return try RehearsedRun(result.recording, until: result.end, evaluation, engine.rules, every: interval) {
+      omitted in
+      var other = scenario
+      other.faults = scenario.faults.indices.filter { !omitted.contains($0) }.map { scenario.faults[$0] }
+      if other.faults.isEmpty { other.heals = .all }
+      return try evaluate(other, spans: false).1
+    }
+  }
+}

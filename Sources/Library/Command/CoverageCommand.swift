@@ -1,0 +1,100 @@
+import ArgumentParser
+import Faultline
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSearch
+import Foundation
+
+/// `faultline coverage`: counts the states that many seeds reach, and estimates whether more seeds would reach more.
+struct CoverageCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "coverage",
+    abstract: "Count the states and rare events that many seeds reach.",
+    discussion: """
+      An abstract state describes the cluster without names, terms and indices. For each doubling of the number of \
+      seeds, the output shows how many states were new. It also estimates what is still unseen. The exit code is \
+      that of the worst run, as with 'faultline run'.
+      """)
+
+  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  var paths: [String]
+
+  @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
+  var seeds: SeedRange
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: "Print text, or one JSON object for each scenario, on standard output.")
+  var format: RunCommand.Format = .text
+
+  @Flag(help: "Print only the result and errors, no progress.")
+  var quiet = false
+
+  @OptionGroup var jobs: Jobs
+
+  func run() async throws {
+    let files = try ScenarioFiles.read(paths, settings: settings.texts)
+    Interruption.listen()
+    FreedMemory.keepForNextRun()
+    let count = UInt64(seeds.seeds.count * files.count)
+    if !quiet {
+      let runs = HumanFormat.count(count, "run")
+      Terminal.tell("faultline \(Version.current): coverage of \(runs), seeds \(seeds.defaultValueDescription)\n")
+    }
+    let display = ProgressDisplay(isOn: !quiet, runs: count)
+    var worst = Verdict.pass
+    for file in files {
+      let (coverage, verdict, first) = try await cover(file, display)
+      display.clear()
+      worst = min(worst, verdict)
+      if let first {
+        let command = PlannedRun(file: file, seed: first).replay(settings: settings.texts)
+        Terminal.tell(
+          "\(file.path): \(HumanFormat.count(coverage.failures, "run")) did not pass, the first: \(command)\n")
+      }
+      if format == .json {
+        try Terminal.write(coverage.line())
+      } else {
+        let (style, width) = Terminal.page(STDOUT_FILENO)
+        try Terminal.print(styled: coverage.text(style: style, width: width))
+      }
+    }
+    if worst != .pass { throw ExitCode(worst.exitCode) }
+  }
+
+  /// Runs every seed of one scenario. The results are merged in the order of the seeds, so that the curve is
+  /// reproducible.
+  ///
+  /// - Returns: also the worst verdict, and the first seed that did not pass.
+  private func cover(
+    _ file: ScenarioFile, _ display: ProgressDisplay
+  ) async throws -> (Coverage, Verdict, firstFailure: UInt64?) {
+    let seeds = seeds.seeds
+    var coverage = Coverage(scenario: file.scenario.name, seeds: seeds)
+    var (worst, first) = (Verdict.pass, UInt64?.none)
+    try await inOrder(count: seeds.count, jobs: jobs.count) { place -> ([UInt64], [MarkCount], Verdict)? in
+      let run = Run(file.scenario, seed: seeds.lowerBound + UInt64(place), telemetry: .off, coverage: true)
+      guard let result = try? run.perform(progress: display.follow(file.scenario)) else { return nil }
+      display.finishRun(result.verdict)
+      return (result.states, result.marks, result.verdict)
+    } take: { place, reached in
+      guard let (states, marks, verdict) = reached else {
+        display.clear()
+        Terminal.tell(
+          "Interrupted after \(HumanFormat.count(coverage.runs, "finished run")); nothing was counted.\n")
+        throw ExitCode.interrupted
+      }
+      let seed = seeds.lowerBound + UInt64(place)
+      coverage.add(states: states, marks: marks, seed: seed)
+      guard verdict != .pass else { return }
+      coverage.failures += 1
+      first = first ?? seed
+      worst = min(worst, verdict)
+    }
+    return (coverage, worst, first)
+  }
+}

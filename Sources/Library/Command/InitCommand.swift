@@ -1,0 +1,117 @@
+import ArgumentParser
+import FaultlineLanguage
+import FaultlineProcesses
+import FaultlineReports
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import Foundation
+
+/// `faultline init`: writes a first scenario for a program of the user's.
+struct InitCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "init", abstract: "Write a first scenario for a program of your own, in any language.",
+    discussion: """
+      The program must speak Maelstrom's protocol: JSON messages on standard input and output. Example: \
+      faultline init gossip.yaml --workload broadcast -- python3 node.py
+      """)
+
+  static let workloads = Scenario.programs.filter { $0.replacesName }.flatMap { $0.about.client?.workloads ?? [] }
+    .map { $0.name }
+
+  @Argument(help: "The scenario file to write.", completion: .file(extensions: ["yaml", "yml"]))
+  var path: String
+
+  @Option(help: ArgumentHelp("What clients do: \(workloads.joined(separator: ", ")).", valueName: "type"))
+  var workload: String
+
+  @Option(help: "The number of nodes.")
+  var nodes = 3
+
+  @Argument(parsing: .postTerminator, help: "The program and its arguments, after --.")
+  var command: [String] = []
+
+  func validate() throws {
+    guard Self.workloads.contains(workload) else {
+      throw ValidationError(
+        "--workload: found '\(workload)'; expected \(Self.workloads.joined(separator: ", "))"
+          + suggestion(for: workload, among: Self.workloads))
+    }
+    guard !command.isEmpty else {
+      throw ValidationError("no program; expected one after --, such as -- python3 node.py")
+    }
+    guard (1...100).contains(nodes) else {
+      throw ValidationError("--nodes is a number from 1 to 100; found \(nodes)")
+    }
+  }
+
+  func run() throws {
+    guard !FileManager.default.fileExists(atPath: path) else {
+      throw CommandError(.badInput, "\(path) exists already; remove it or choose another name")
+    }
+    guard ProcessCommand.resolve(command, in: "") != nil else {
+      throw CommandError(.badInput, "there is no program '\(command[0])'; expected an executable file")
+    }
+    let text = scenario
+    // The reader has the last word on what is valid.
+    _ = try ScenarioReader.read(text: text, file: path)
+    try OutputFile.write(text.utf8, to: path, makesFolder: true)
+    try Terminal.print("Wrote \(path). Run it with: \(Invocation.command(["run", path]))\n")
+  }
+
+  private var scenario: String {
+    let file = URL(fileURLWithPath: path)
+    let letters = file.deletingPathExtension().lastPathComponent.lowercased().map {
+      $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-"
+    }
+    let name = String(letters.drop { $0 == "-" }.prefix(64))
+    var words = command.map { Self.relative($0, to: file.deletingLastPathComponent().path) }
+    // A program without a slash would be looked for in the PATH.
+    if words[0] != command[0] || command[0].contains("/"), !words[0].contains("/") { words[0] = "./\(words[0])" }
+    return """
+      faultline: 1
+      name: \(name.isEmpty ? "first" : name)
+      duration: 30s
+      cluster:
+        nodes: \(nodes)
+        # Paths are relative to the folder of this file.
+        program: {command: \(Spelling.list(words.map(Spelling.quoted)))}
+      workload: {type: \(workload), clients: \(nodes), rate: 20/s, stop: 20s}
+      faults:
+      \(faults)
+        # To inject a power failure, a partition or a clock jump, remove the first # of a line:
+        # - {at: 12s, for: 2s, power: random}
+        # - {at: 12s, for: 5s, partition: halves}
+        # - {at: 12s, clock: {nodes: random, step: 10s}}
+      expect: \(expectations)
+
+      """
+  }
+
+  private var faults: String {
+    switch workload {
+    case "broadcast", "g-set", "g-counter", "pn-counter":
+      "  # A partition separates the cluster into two halves for five seconds.\n  - {at: 5s, for: 5s, partition: halves}\n"
+        + "  # To crash a node during a partition, remove the first # of both lines:\n"
+        + "  # - {at: 12s, for: 5s, partition: {isolate: n1}}\n  # - {at: 14s, for: 1s, crash: n1}"
+    // These nodes may have no reason to talk to each other, and then a partition would have no effect.
+    default:
+      VirtualMachine.obstacle == nil
+        ? "  # One random node is paused for two seconds.\n  - {at: 5s, for: 2s, pause: random}"
+        : "  # One random node crashes, and starts again after two seconds.\n  - {at: 5s, for: 2s, crash: random}"
+    }
+  }
+
+  private var expectations: String {
+    switch workload {
+    case "lin-kv", "register", "counter": "[safety, linearizable, recovers: {within: 5s}]"
+    case "broadcast", "g-set", "g-counter", "pn-counter", "kafka": "[safety, converges: {within: 5s}]"
+    default: "[safety, recovers: {within: 5s}]"
+    }
+  }
+
+  /// The path of an existing file as seen from a folder; any other word is unchanged.
+  private static func relative(_ word: String, to folder: String) -> String {
+    guard !word.isEmpty, !word.hasPrefix("/"), FileManager.default.fileExists(atPath: word) else { return word }
+    return relativePath(word, from: folder)
+  }
+}

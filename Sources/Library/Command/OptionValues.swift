@@ -1,0 +1,90 @@
+import ArgumentParser
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSearch
+
+/// `60s`, `1m30s`.
+package struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
+  package let nanoseconds: Nanoseconds
+  private let text: String
+
+  package init?(argument: String) {
+    guard let length = Quantity.duration(argument), length > .zero else { return nil }
+    nanoseconds = length
+    text = argument
+  }
+
+  package var duration: Duration { .nanoseconds(nanoseconds.count) }
+  package var defaultValueDescription: String { text }
+}
+
+/// `4GiB`.
+struct MemorySize: ExpressibleByArgument, Hashable, Sendable {
+  let bytes: UInt64
+  private let text: String
+
+  init?(argument: String) {
+    guard let bytes = Quantity.size(argument) else { return nil }
+    self.bytes = bytes
+    text = argument
+  }
+
+  var defaultValueDescription: String { text }
+}
+
+/// `3/16`. Only `shard()` checks whether there is such a part.
+struct ShardName: ExpressibleByArgument, Hashable, Sendable {
+  let number: Int
+  let count: Int
+
+  init?(argument: String) {
+    let parts = argument.split(separator: "/", omittingEmptySubsequences: false)
+    guard parts.count == 2, let number = Int(parts[0]), let count = Int(parts[1]) else { return nil }
+    self.number = number
+    self.count = count
+  }
+
+  /// - Throws: `CommandError` if there is no such part.
+  func shard() throws -> Shard {
+    if let shard = Shard(number: number, count: count) { return shard }
+    let expected =
+      (1...Shard.limit).contains(count) ? "1/\(count) to \(count)/\(count)" : "1 to \(Shard.limit) parts"
+    throw CommandError(.badInput, "--shard: found \(number)/\(count); expected \(expected)")
+  }
+}
+
+/// `A..B`, both ends included.
+struct SeedRange: ExpressibleByArgument, Hashable, Sendable {
+  let seeds: ClosedRange<UInt64>
+
+  init?(argument: String) {
+    let ends = argument.split(separator: ".", omittingEmptySubsequences: false)
+    guard ends.count == 3, ends[1].isEmpty, let low = UInt64(ends[0]), let high = UInt64(ends[2]), low <= high,
+      high - low < 100_000_000
+    else { return nil }
+    seeds = low...high
+  }
+
+  var defaultValueDescription: String { "\(seeds.lowerBound)..\(seeds.upperBound)" }
+}
+
+/// Measures for the columns of a table: `availability,client_latency.p99`.
+struct MeasureNames: ExpressibleByArgument {
+  let names: [String]
+
+  init?(argument: String) {
+    names = argument.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+    guard names.allSatisfy(Self.isMeasure) else { return nil }
+  }
+
+  var defaultValueDescription: String { names.joined(separator: ",") }
+
+  static func isMeasure(_ name: String) -> Bool {
+    let parts = name.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+    return Scenario.measures.contains { $0.name == parts[0] }
+      && (parts.count == 1 || Statistic(rawValue: parts[1]) != nil)
+  }
+}

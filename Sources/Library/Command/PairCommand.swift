@@ -1,0 +1,101 @@
+import ArgumentParser
+import FaultlineResults
+import FaultlineScenarios
+import Foundation
+
+/// `faultline pair`: measures the effect of a setting.
+struct PairCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "pair",
+    abstract: "Run scenarios with and without a setting on the same seeds, and show the difference.",
+    discussion: """
+      Sweeps every scenario twice with the same seeds: once as it is, and once with the setting given by \
+      --without. The results are stored continuously in DIR/with and DIR/without, and the same command continues \
+      an interrupted sweep. A seed makes the same random choices in both sweeps, so the differences are calculated \
+      for each seed, with 95 % intervals. The p-values of each measure are adjusted for the number of its rows \
+      (Holm).
+
+      Exit codes: 0 both sweeps are done, whatever the verdicts · 65 no scenario · 70 a seed crashed, hung or ran \
+      out of memory · 130 interrupted.
+      """)
+
+  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  var paths: [String]
+
+  @Option(
+    help: ArgumentHelp(
+      "Add this setting in one of the two sweeps, such as cluster.mesh.healing=off.", valueName: "key=value"))
+  var without: String
+
+  @Option(help: ArgumentHelp("Run the seeds from A to B.", valueName: "A..B"))
+  var seeds: SeedRange
+
+  @Option(help: ArgumentHelp("Store the results in this folder.", valueName: "dir"))
+  var out: String
+
+  @Option(
+    help: ArgumentHelp("Measures in the table, such as availability,client_latency.p99.", valueName: "names"))
+  var measures = "availability"
+
+  @Option(
+    help: ArgumentHelp(
+      "Update the table in this Markdown page. A page without a marked table is replaced.", valueName: "file"))
+  var report: String?
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: ArgumentHelp("Maximum real time for one seed.", valueName: "duration"))
+  var timeout = TimeSpan(argument: "60s")!
+
+  @Option(help: "Number of worker processes; by default one for each core.")
+  var jobs: Int?
+
+  @Flag(help: "Print no progress and no table, only errors.")
+  var quiet = false
+
+  func validate() throws {
+    try Jobs.check(jobs)
+    guard !names.isEmpty else { throw ValidationError("--measures names at least one measure") }
+    if let name = names.first(where: { !MeasureNames.isMeasure($0) }) {
+      throw ValidationError("--measures takes names such as availability or client_latency.p99; found '\(name)'")
+    }
+  }
+
+  private var names: [String] { measures.split(separator: ",").map(String.init) }
+
+  func run() throws {
+    let grids = [
+      try SweepGrid.read(paths, settings: settings.texts + [without], seeds: seeds.seeds),
+      try SweepGrid.read(paths, settings: settings.texts, seeds: seeds.seeds),
+    ]
+    Interruption.listen()
+    if let report { try OutputFile.prepare(report, makesFolder: false) }
+    var results: [ResultSet] = []
+    for (grid, name) in zip(grids, ["without", "with"]) {
+      let sweep = Sweep(
+        grid: grid, folder: out + "/" + name, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30,
+        budget: nil, failsFast: false, workers: Jobs.count(jobs), isQuiet: quiet)
+      let end = try sweep.run()
+      if end.stop == .interrupted { throw ExitCode.interrupted }
+      results.append(end.results)
+    }
+    let table = try Pairs(without: results[0], with: results[1], measures: names, command: command)
+    if let report {
+      let page = FileManager.default.contents(atPath: report).map { String(decoding: $0, as: UTF8.self) }
+      try OutputFile.write(table.page(in: page).utf8, to: report)
+    } else if !quiet {
+      try Terminal.print(table.page(in: nil))
+    }
+    for set in results where try set.summary().exitCode == ExitCode.internalError.rawValue {
+      throw ExitCode.internalError
+    }
+  }
+
+  /// The command that produces the table again.
+  private var command: String {
+    var words = ["./faultline", "pair"] + paths + ["--without", without, "--seeds", seeds.defaultValueDescription]
+    words += settings.texts.flatMap { ["--set", $0] } + ["--measures", measures, "--out", out]
+    if let report { words += ["--report", report] }
+    return Invocation.shell(words)
+  }
+}

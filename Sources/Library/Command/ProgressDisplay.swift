@@ -1,0 +1,125 @@
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarios
+import Foundation
+import Synchronization
+
+/// A line on standard error that is replaced as a command advances, at most ten times per second.
+package final class StatusLine: Sendable {
+  private struct State {
+    var last = ContinuousClock.now
+    var isShown = false
+  }
+
+  /// Whether the parent process wants lines such as `progress: 42`, in percent, to show them to others.
+  static let isWatched = ProcessInfo.processInfo.environment["FAULTLINE_PROGRESS"] != nil
+
+  let isTerminal: Bool
+  /// The time between two texts; nil if none is shown.
+  private let interval: Duration?
+  private let state = Mutex(State())
+
+  /// - Parameter logs: whether a text is also written if standard error is no terminal, every 30 seconds.
+  package init(isOn: Bool, logs: Bool = false) {
+    let isTerminal = isatty(STDERR_FILENO) == 1
+    self.isTerminal = isTerminal
+    interval = !isOn ? nil : isTerminal || Self.isWatched ? .milliseconds(100) : logs ? .seconds(30) : nil
+  }
+
+  package func show(_ text: @autoclosure () -> String) {
+    state.withLock { state in
+      guard let interval, ContinuousClock.now - state.last >= interval else { return }
+      state = State(isShown: isTerminal)
+      Terminal.tell(styled: isTerminal ? "\r\u{1B}[2K" + text() : text() + "\n")
+    }
+  }
+
+  /// Clears the line, so that other text can be written in its place.
+  package func clear() {
+    state.withLock { state in
+      if state.isShown { Terminal.tell(styled: "\r\u{1B}[2K") }
+      state.isShown = false
+    }
+  }
+}
+
+/// The progress of runs, which may be performed in parallel.
+package final class ProgressDisplay: Sendable {
+  private struct Counts {
+    var events: UInt64 = 0
+    var runs: UInt64 = 0
+    var failures: UInt64 = 0
+    var inconclusive: UInt64 = 0
+  }
+
+  private let line: StatusLine
+  private let total: UInt64
+  private let start = ContinuousClock.now
+  private let counts = Mutex(Counts())
+
+  /// - Parameters:
+  ///   - runs: the total number of runs.
+  ///   - logs: as for `StatusLine`.
+  package init(isOn: Bool, runs: UInt64, logs: Bool = false) {
+    line = StatusLine(isOn: isOn, logs: logs)
+    total = runs
+  }
+
+  /// Returns a function that follows a run, and ends it if the user presses Ctrl-C.
+  package func follow(_ scenario: Scenario) -> (Run.Progress) -> Bool {
+    var events: UInt64 = 0
+    return { [self] progress in
+      let new = progress.events - events
+      events = progress.events
+      counts.withLock { $0.events += new }
+      show(virtual: .virtual(progress.now - .zero, of: scenario.duration))
+      return !Interruption.isRequested
+    }
+  }
+
+  /// - Parameter verdict: nil if the command does not report the verdicts of its runs.
+  package func finishRun(_ verdict: Verdict? = nil) {
+    counts.withLock { counts in
+      counts.runs += 1
+      if verdict?.isFailure == true { counts.failures += 1 }
+      if verdict == .inconclusive { counts.inconclusive += 1 }
+    }
+    show()
+  }
+
+  /// Sets the number of finished runs, if other processes perform them.
+  package func reach(_ runs: Int) { counts.withLock { $0.runs = UInt64(runs) } }
+
+  package func clear() { line.clear() }
+
+  /// - Parameter virtual: the virtual time of a run, which is shown if there is only one.
+  package func show(virtual: ProgressLine.Done? = nil) {
+    let counts = counts.withLock { $0 }
+    let done = total > 1 || virtual == nil ? ProgressLine.Done.runs(counts.runs, of: total) : virtual
+    if let done { line.show(text(done, counts)) }
+  }
+
+  private func text(_ done: ProgressLine.Done, _ counts: Counts) -> String {
+    var progress = ProgressLine(done, failures: counts.failures)
+    progress.inconclusive = counts.inconclusive
+    let (seconds, fraction) = ((ContinuousClock.now - start) / .seconds(1), progress.fraction)
+    if StatusLine.isWatched { return "progress: \(Int(fraction * 100))" }
+    if counts.events > 0 {
+      progress.eventsPerSecond = Double(counts.events) / seconds
+    } else if counts.runs > 0 {
+      progress.seedsPerSecond = Double(counts.runs) / seconds
+    }
+    if counts.runs > 0 || fraction > 0.02 {
+      progress.remaining = Nanoseconds(Int64(min(seconds / fraction * (1 - fraction) * 1e9, 9e18)))
+    }
+    let (style, width) = Terminal.page(STDERR_FILENO)
+    return progress.text(style: style, width: line.isTerminal ? width - 1 : width)
+  }
+}
+
+extension ContinuousClock.Instant {
+  /// The real time since then.
+  package var elapsed: Nanoseconds { Nanoseconds(Int64((ContinuousClock.now - self) / .nanoseconds(1))) }
+}

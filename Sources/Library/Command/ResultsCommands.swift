@@ -1,0 +1,180 @@
+import ArgumentParser
+import Faultline
+import FaultlineOutcomes
+import FaultlinePages
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineResults
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import Foundation
+
+/// The options for showing results, which several commands share.
+struct ResultsOutput: ParsableArguments {
+  @Option(help: "Print a table, or one JSON object, on standard output.")
+  var format: RunCommand.Format = .text
+
+  @Option(
+    help: ArgumentHelp(
+      """
+      Print one Markdown table of these measures instead, such as availability,client_latency.p99, with a row for \
+      each combination of settings.
+      """,
+      valueName: "names"))
+  var measures: MeasureNames?
+
+  @Option(help: ArgumentHelp("Also write the table as CSV to this file.", valueName: "file"))
+  var csv: String?
+
+  @Option(
+    help: ArgumentHelp("Also write a JUnit report to this file, with a test case for each seed.", valueName: "file")
+  )
+  var junit: String?
+
+  @Flag(help: "Print only runs that did not pass.")
+  var quiet = false
+
+  func show(_ results: ResultSet, _ summary: SweepSummary) throws {
+    var summary = summary
+    let failures = SweptFailures(in: results.folder)
+    for (place, group) in summary.groups.enumerated() {
+      summary.groups[place].artifacts = failures.folder(
+        scenario: group.scenario, seed: group.seed, digest: group.digest)
+    }
+    let table = measures.map { MeasureTable(summary, measures: $0.names) }
+    if let csv {
+      try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
+    }
+    if let junit {
+      let report = try results.junit { scenario, seed, digest in
+        failures.folder(scenario: scenario, seed: seed, digest: digest).map(DrawnRun.attachment(in:))
+      }
+      try OutputFile.write(report.utf8, to: junit)
+    }
+    guard format == .text else { return try Terminal.write(ResultsJSON.line(summary)) }
+    if let table, !quiet { try Terminal.print(table.markdown) }
+    if quiet, !summary.isComplete {
+      let (runs, asked) = (HumanFormat.count(UInt64(summary.runs)), HumanFormat.count(UInt64(summary.asked)))
+      Terminal.tell("\(results.folder): \(runs) of \(asked) runs have results\n")
+    }
+    let (style, width) = Terminal.page(STDOUT_FILENO)
+    let text = ResultsText.text(summary, style: style, width: width, failuresOnly: quiet || table != nil)
+    // A requested table is meant to be copied, so all other text goes to standard error.
+    if table == nil { try Terminal.print(styled: text) } else { Terminal.tell(styled: text) }
+  }
+}
+
+/// `faultline results`: shows the results of a sweep.
+struct ResultsCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "results", abstract: "Show the results of a sweep, with 95 % intervals.",
+    discussion: "The exit code is that of the sweep, which is that of its worst seed.")
+
+  @Argument(help: "The folder of a sweep.", completion: .directory)
+  var folder: String
+
+  @OptionGroup var output: ResultsOutput
+
+  func run() throws {
+    let results = try ResultSet.open(folder)
+    let summary = try results.summary()
+    try output.show(results, summary)
+    if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
+  }
+}
+
+/// `faultline merge`: merges the parts of a sweep.
+struct MergeCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "merge", abstract: "Merge the parts of a sweep.",
+    discussion: """
+      The parts must have no seed in common, and must come from the same scenarios and the same version. The exit \
+      code is that of the sweep. It is also 2 if all runs passed, but some runs of the sweep are missing.
+      """)
+
+  @Argument(help: "The folders of the parts.", completion: .directory)
+  var folders: [String]
+
+  @Option(
+    help: ArgumentHelp("Write the merged results to this folder, which must have no results yet.", valueName: "dir")
+  )
+  var out: String
+
+  @OptionGroup var output: ResultsOutput
+
+  func run() throws {
+    let lock = try FolderLock(out)
+    defer { withExtendedLifetime(lock) {} }
+    let whole = try ResultSet.merge(folders, into: out) { Terminal.tell("\($0)\n") }
+    let summary = try whole.summary()
+    try output.show(whole, summary)
+    if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
+    // A missing part may contain a failure.
+    if !summary.isComplete { throw ExitCode(Verdict.inconclusive.exitCode) }
+  }
+}
+
+/// `faultline compare`: compares two sweeps seed by seed.
+struct CompareCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "compare", abstract: "Compare two sweeps seed by seed.",
+    discussion: """
+      A seed makes the same random choices in both sweeps, so the differences are calculated for each seed. \
+      Thresholds are, for example, client_latency.p99=+5%, availability=-0.5%, recovery_time=+20ms or failures=+0. \
+      A threshold fails if the mean difference exceeds it and the 95 % interval of the difference does not include \
+      zero. 'failures' limits the number of seeds that fail only in the later sweep.
+
+      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 a folder has no results, or \
+      the sweeps have no seed in common.
+      """)
+
+  @Argument(help: "The folder of the earlier sweep.", completion: .directory)
+  var before: String
+
+  @Argument(help: "The folder of the later sweep.", completion: .directory)
+  var after: String
+
+  @Option(
+    help: ArgumentHelp("Limit how much worse a measure may get; may be repeated.", valueName: "measure=+amount"))
+  var threshold: [String] = []
+
+  @Option(help: "Print a table, or one JSON object, on standard output.")
+  var format: RunCommand.Format = .text
+
+  @Option(help: ArgumentHelp("Also write the comparison as an HTML page to this file.", valueName: "file"))
+  var report: String?
+
+  @Flag(help: "Also show measures without a significant change.")
+  var all = false
+
+  @Flag(help: "Print no table; the exit code gives the result.")
+  var quiet = false
+
+  func validate() throws { _ = try thresholds }
+
+  private var thresholds: [Threshold] {
+    get throws {
+      try threshold.map { text in
+        guard let threshold = Threshold(text, duration: Quantity.duration) else {
+          throw ValidationError(
+            "--threshold takes MEASURE[.STATISTIC]=+AMOUNT or -AMOUNT, such as client_latency.p99=+5%; found '\(text)'"
+          )
+        }
+        return threshold
+      }
+    }
+  }
+
+  func run() throws {
+    var comparison = try Comparison.of(try ResultSet.open(before), try ResultSet.open(after))
+    for threshold in try thresholds { comparison.gates += try threshold.gates(comparison, path: after) }
+    if let report { try OutputFile.write(ComparisonPage(comparison).bytes, to: report) }
+    if format == .json {
+      try Terminal.write(ComparisonJSON.line(comparison))
+    } else if !quiet {
+      let (style, width) = Terminal.page(STDOUT_FILENO)
+      try Terminal.print(styled: ComparisonText.text(comparison, style: style, width: width, all: all))
+    }
+    if !comparison.gates.allSatisfy(\.holds) { throw ExitCode(1) }
+  }
+}

@@ -1,0 +1,83 @@
+import ArgumentParser
+import Faultline
+import FaultlineExperiments
+import FaultlineLanguage
+import FaultlineScenarios
+
+/// The command line. This module handles arguments, progress and exit codes only.
+struct RootCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: Invocation.executable.lastPathComponent,
+    abstract: "Simulate clusters on virtual time, inject faults, check what happened, and repeat runs exactly.",
+    discussion: """
+      Exit codes: 0 every expectation held · 1 a violation · 2 inconclusive · 3 nondeterminism · 64 usage · \
+      65 bad input · 69 toolchain missing · 70 internal error · 74 input or output failed · 130 interrupted.
+      """,
+    version: Version.text,
+    subcommands: [TwinCommand.self, SweepWorkerCommand.self],
+    groupedSubcommands: [
+      CommandGroup(
+        name: "Main",
+        subcommands: [
+          RunCommand.self, SweepCommand.self, ReportCommand.self, ShrinkCommand.self, CheckCommand.self,
+          InitCommand.self, ValidateCommand.self, ListCommand.self, SchemaCommand.self, CompletionsCommand.self,
+        ]),
+      CommandGroup(
+        name: "Investigation",
+        subcommands: [
+          ReplayCommand.self, InspectCommand.self, BranchCommand.self, PairCommand.self, ResultsCommand.self,
+          CompareCommand.self, MergeCommand.self, CoverageCommand.self,
+        ]),
+      CommandGroup(
+        name: "Observability",
+        subcommands: [
+          TracesCommand.self, ExportCommand.self, DashboardsCommand.self, AlertsCommand.self, HeadersCommand.self,
+        ]),
+    ])
+
+  static func main() async {
+    var command: any ParsableCommand
+    do {
+      command = try await asyncParseAsRoot(nil)
+    } catch {
+      if let advice = advice(on: fullMessage(for: error), arguments: CommandLine.arguments.dropFirst()) {
+        Terminal.complain(advice)
+        exit(withError: ExitCode.validationFailure)
+      }
+      exit(withError: error)
+    }
+    do {
+      if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
+    } catch {
+      exit(withError: ExitCode.reporting(error) ?? error)
+    }
+  }
+
+  /// A better error message for an unknown command, or for an option that belongs to another command; nil if the
+  /// message of the argument parser is sufficient.
+  private static func advice(on message: String, arguments: ArraySlice<String>) -> String? {
+    let commands = configuration.subcommands.filter { $0.configuration.shouldDisplay }
+    let names = commands.compactMap { $0.configuration.commandName } + ["help"]
+    if let word = arguments.first, !word.hasPrefix("-"), !names.contains(word),
+      !configuration.subcommands.contains(where: { $0.configuration.commandName == word })
+    {
+      if ["digests", "mutants", "yardsticks", "raft-script", "bench"].contains(word) {
+        return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
+      }
+      if ["test", "archive", "lab", "live"].contains(word) {
+        return
+          "'\(word)' needs the sources of Faultline, and is a command of the script `faultline` in their folder"
+      }
+      let hint = suggestion(for: word, among: names)
+      return "unknown command '\(word)'" + (hint.isEmpty ? "; expected \(names.joined(separator: ", "))" : hint)
+    }
+    guard let option = message.firstMatch(of: /Unknown option '(--[a-z-]+)/)?.output.1 else { return nil }
+    let owners = commands.filter { command in
+      helpMessage(for: command, columns: 200).split(separator: "\n").contains {
+        $0.trimmingPrefix { $0 == " " }.split(separator: " ").first.map { $0 == option } ?? false
+      }
+    }.compactMap { $0.configuration.commandName }
+    guard let command = arguments.first, !owners.isEmpty, !owners.contains(command) else { return nil }
+    return "\(option) is no option of 'faultline \(command)'; it belongs to \(owners.joined(separator: ", "))"
+  }
+}

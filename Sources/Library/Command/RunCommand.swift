@@ -1,0 +1,115 @@
+import ArgumentParser
+import FaultlineExperiments
+import FaultlineObservability
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import Foundation
+
+/// `faultline run`: runs scenarios and checks what they expect.
+struct RunCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "run",
+    abstract: "Run scenarios and check their expectations.",
+    discussion: """
+      If a folder is given, every *.yaml and *.yml file directly in it is run. All scenarios are read before the \
+      first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the folder \
+      given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS replace what the \
+      scenarios say about sampling and propagation.
+      """)
+
+  enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
+
+  enum Artifacts: String, ExpressibleByArgument, CaseIterable { case all, failures, none }
+
+  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  var paths: [String]
+
+  @Option(help: "Run this seed instead of the scenario's own.")
+  var seed: UInt64?
+
+  @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
+  var seeds: SeedRange?
+
+  @Option(help: ArgumentHelp("Store the files of the runs below this folder.", valueName: "dir"))
+  var out: String = "results/runs"
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: "Print text, or one JSON summary object for each run, on standard output.")
+  var format: Format = .text
+
+  @Option(
+    help: ArgumentHelp("Also write a JUnit report to this file, with a test case for each run.", valueName: "file"))
+  var junit: String?
+
+  @Flag(help: "Print only runs that did not pass.")
+  var quiet = false
+
+  @Flag(help: "Repeat every run in a second process, and compare the digests.")
+  var twice = false
+
+  @Option(help: "Keep the files of these runs. The default is all for up to 32 runs, and failures for more.")
+  var artifacts: Artifacts?
+
+  @Flag(help: "Compress the files of the runs, except report.html, and append .gz to their names.")
+  var gzip = false
+
+  @OptionGroup var jobs: Jobs
+
+  @OptionGroup var logging: LogOptions
+
+  @Flag(name: .customLong("no-report"), help: "Write no page (report.html).")
+  var noReport = false
+
+  @Flag(name: .customLong("no-trace"), help: "Collect no spans.")
+  var noTrace = false
+
+  @Flag(name: .customLong("no-metrics"), help: "Sample no metrics.")
+  var noMetrics = false
+
+  func validate() throws {
+    guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds exclude each other") }
+  }
+
+  mutating func run() async throws {
+    settings.texts = try OTelEnvironment().settings() + settings.texts
+    let files = try ScenarioFiles.read(paths, settings: settings.texts)
+    let runs = PlannedRun.all(files, seed: seed, seeds: seeds)
+    guard !logging.log || runs.count == 1 else {
+      throw ValidationError("--log is for one run; found \(HumanFormat.count(UInt64(runs.count), "run"))")
+    }
+    if !quiet { ScenarioFiles.tellLeftovers(in: paths) }
+    let keep = artifacts ?? (runs.count <= 32 ? .all : .failures)
+    let store = keep == .none ? nil : RunStore(root: out)
+    try store?.prepare()
+    if let junit { try OutputFile.prepare(junit) }
+    Interruption.listen()
+    let runner = Runner(
+      command: self, runs: runs, runsPerFile: runs.count / files.count, store: store, keepsPasses: keep == .all,
+      twin: twice ? try Twin.trails(of: self) : nil,
+      log: logging.log ? try logging.printer(for: runs[0].file.scenario) : nil)
+    try await runner.run()
+  }
+}
+
+/// A planned run.
+struct PlannedRun: Sendable {
+  let file: ScenarioFile
+  let seed: UInt64
+
+  /// The command that repeats this run.
+  func replay(settings: [String]) -> String {
+    Invocation.command(["run", file.path, "--seed", "\(seed)"] + settings.flatMap { ["--set", $0] })
+  }
+
+  /// - Parameter seed, seeds: replace the scenarios' own seeds.
+  static func all(_ files: [ScenarioFile], seed: UInt64?, seeds: SeedRange?) -> [PlannedRun] {
+    files.flatMap { file in
+      (seeds?.seeds ?? (seed ?? file.scenario.seed)...(seed ?? file.scenario.seed)).map {
+        PlannedRun(file: file, seed: $0)
+      }
+    }
+  }
+}

@@ -1,0 +1,150 @@
+import ArgumentParser
+import Faultline
+import FaultlineExperiments
+import FaultlineLanguage
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSearch
+import Foundation
+
+/// `faultline shrink`: reduces a failing scenario to a small one that fails in the same way.
+struct ShrinkCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "shrink", abstract: "Reduce a failing scenario to a small one that fails in the same way.",
+    discussion: """
+      Removes faults, operations, nodes and parameters, and shortens the run, as long as the same invariant or \
+      expectation is violated in the same way. Writes a scenario of a few lines, and prints the command that shows \
+      the failure. Ctrl-C ends the search and keeps the smallest scenario found so far. Exit codes: 0 a scenario \
+      was written · 2 the run does not fail · 65 bad input · 74 cannot write.
+      """)
+
+  @Argument(help: "A scenario file, or the folder of a run.", completion: .file(extensions: ["yaml", "yml"]))
+  var path: String
+
+  @Option(help: "Run this seed instead of the scenario's own.")
+  var seed: UInt64?
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: ArgumentHelp("Maximum real time of the search.", valueName: "time"))
+  var budget = VirtualTime(time: .seconds(60))
+
+  @Option(
+    help: ArgumentHelp(
+      """
+      Write the small scenario to this file. The default is smallest.yaml in the folder of the run, whose report \
+      then shows it, or results/shrunk/<name>-<seed>.yaml for a scenario file.
+      """,
+      valueName: "file"))
+  var out: String?
+
+  @OptionGroup var jobs: Jobs
+
+  @Flag(help: "Pin the random choices that the failure needs, so that the scenario fails with any seed.")
+  var pin = false
+
+  @Flag(help: "Print no progress and no summary, only errors.")
+  var quiet = false
+
+  func run() throws {
+    let run = try Run(at: path, seed: seed, settings: settings.texts)
+    let (scenario, seed) = (run.scenario, run.seed)
+    Interruption.listen()
+    FreedMemory.keepForNextRun()
+    let file = out ?? defaultFile(scenario, seed)
+    let start = ContinuousClock.now
+    let end = start + .nanoseconds(budget.time.count)
+    if !quiet { Terminal.tell("faultline \(Version.current): shrinking \(scenario.name), seed \(seed)\n") }
+    // With `--pin`, a third of the time is reserved for fixing the random choices that the failure needs.
+    var searchEnd = pin ? start + .nanoseconds(budget.time.count / 3 * 2) : end
+    let line = StatusLine(isOn: !quiet)
+    let shrinker = Shrinker(
+      scenario, seed: seed, jobs: jobs.count, goesOn: { ContinuousClock.now < searchEnd },
+      isInterrupted: { Interruption.isRequested },
+      tell: { line.show("\(words($0.size)) after \($0.runs) runs; trying \($0.stage)") })
+    guard var shrinker else {
+      if Interruption.isRequested { throw ExitCode.interrupted }
+      throw CommandError(
+        ExitCode(Verdict.inconclusive.exitCode),
+        "\(scenario.name), seed \(seed): the run does not fail; expected one that does")
+    }
+    shrinker.shrink()
+    searchEnd = end
+    if pin { shrinker.pin() }
+    line.clear()
+    let sentence = sentence(of: shrinker.best)
+    let command = Invocation.command(["run", file])
+    let head = story(shrinker, scenario.name, seed, start.elapsed) + ["", command]
+    try OutputFile.prepare(file)
+    let smallest = ScenarioWriter.brief(
+      shrinker.scenario.named(scenario.name), comments: [sentence, ""] + head,
+      in: URL(fileURLWithPath: file).deletingLastPathComponent().path)
+    try OutputFile.write(smallest.utf8, to: file, makesFolder: true, what: "scenario")
+    guard !quiet else { return }
+    let report =
+      isRun && out == nil && self.seed == nil
+      ? ["", "\(Invocation.command(["report", path])) shows it on the run's page"] : []
+    try Terminal.print("\n  \(sentence)\n\n" + (head + report).map { "  \($0)\n" }.joined())
+  }
+
+  private var isRun: Bool { !ScenarioFiles.isScenario(path) }
+
+  /// The result is stored in the run's folder only if it was made with the seed of that run.
+  private func defaultFile(_ scenario: Scenario, _ seed: UInt64) -> String {
+    isRun && self.seed == nil
+      ? "\(path)/\(RunRecord.smallestName)" : "results/shrunk/\(scenario.name)-\(seed).yaml"
+  }
+
+  /// The outcome of a run, in the words of its summary.
+  private func sentence(of result: RunResult) -> String {
+    "\(result.scenario.name) \(result.summary().sentence)".replacing("\u{A0}", with: " ")
+  }
+
+  private func story(_ shrinker: Shrinker, _ name: String, _ seed: UInt64, _ time: Nanoseconds) -> [String] {
+    let (before, after) = (shrinker.before, shrinker.size)
+    let cluster = shrinker.scenario.cluster
+    let keepsNodes =
+      cluster.nodes.count > 1
+      && cluster.nodes.indices.allSatisfy { cluster.program.settings.without(node: $0) == nil }
+    let keepsOperations = shrinker.scenario.workload?.isGenerated == false
+    let minimal =
+      switch (keepsOperations, keepsNodes) {
+      case (false, false): "Nothing can be left out of it: no fault, no operation, no node alone."
+      case (false, true): "No single fault or operation can be left out. Leaving out nodes was not tried."
+      case (true, _):
+        "No single fault can be left out. Leaving out operations\(keepsNodes ? " or nodes" : "") was not tried, "
+          + "because the clients choose their own."
+      }
+    let end =
+      shrinker.isMinimal
+      ? minimal
+      : "The search ended before everything was tried: it may be smaller still."
+    let seeds =
+      shrinker.isPinned
+      ? ["It fails with any seed."] : pin ? ["It fails with this seed: its random choices could not be fixed."] : []
+    let lines = [
+      "From \(words(before)) of \(name) with seed \(seed)", "to \(words(after)), in \(shrinker.runs) runs.", end,
+    ]
+    return (lines + seeds).map { $0.replacing("\u{A0}", with: " ") }
+  }
+
+  private func words(_ size: Shrinker.Size) -> String {
+    [
+      HumanFormat.count(UInt64(size.faults), "fault"), HumanFormat.count(UInt64(size.operations), "operation"),
+      HumanFormat.count(UInt64(size.nodes), "node"),
+    ].joined(separator: ", ") + " and \(HumanFormat.duration(size.duration.count))"
+  }
+}
+
+extension Scenario {
+  /// The scenario under a new name, so that the small scenario is not mistaken for the original.
+  fileprivate func named(_ name: String) -> Scenario {
+    var scenario = self
+    scenario.name = String(name.prefix(58)) + "-small"
+    scenario.description = ""
+    return scenario
+  }
+}

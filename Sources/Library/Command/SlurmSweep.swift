@@ -1,0 +1,218 @@
+import ArgumentParser
+import Faultline
+import FaultlineExperiments
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineResults
+import FaultlineSearch
+import Foundation
+
+/// A sweep that runs on Slurm: an array job with a part of the seeds in each task, followed by a job that merges the
+/// parts. All nodes must have access to the folder.
+///
+/// While the sweep runs, `DIR/parts/K` holds the results of part K, and `DIR/slurm` the scripts, the logs and the exit
+/// code of each part. After the merge only `DIR/results.sqlite` is left, as after a sweep on one machine.
+struct SlurmSweep {
+  let command: SweepCommand
+  let grid: SweepGrid
+
+  /// The minimum number of runs in a part. Smaller parts would spend more time in the queue than running.
+  static let seedsInPart = 1_000
+  static let partLimit = 1_000
+
+  /// The absolute path of the sweep's folder.
+  private var folder: String { URL(fileURLWithPath: command.out).path }
+  private var office: String { "\(folder)/slurm" }
+  private func part(_ number: Int) -> String { "\(folder)/parts/\(number)" }
+
+  func run() throws -> (results: ResultSet, stop: Sweep.Stop) {
+    guard !ResultSet.exists(in: folder) else { return try finished() }
+    let lock = try FolderLock(office)
+    defer { withExtendedLifetime(lock) {} }
+    let everything = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) })
+    let runs = everything.reduce(0) { count, _ in count + 1 }
+    let count = command.parts ?? min(max(runs / Self.seedsInPart, 1), Self.partLimit)
+    try keepPlan(count)
+    if !command.output.quiet {
+      let words = "\(HumanFormat.count(UInt64(runs), "run")) in \(HumanFormat.count(UInt64(count), "part"))"
+      Terminal.tell("faultline \(Version.current): \(words) by Slurm\n")
+    }
+    let progress = ProgressDisplay(isOn: !command.output.quiet, runs: UInt64(runs), logs: true)
+    defer { progress.clear() }
+    var left = (1...count).filter { !isFinished($0, of: count, runs) }
+    var merge: String?
+    for attempt in 1...2 where !left.isEmpty || merge == nil {
+      if attempt == 2, !command.output.quiet {
+        progress.clear()
+        Terminal.tell("Once more: \(HumanFormat.count(UInt64(left.count), "part")) that did not finish\n")
+      }
+      for number in left { try? FileManager.default.removeItem(atPath: ending(number)) }
+      let array = left.isEmpty ? nil : try submit("array", script(count), ["--array=\(Self.ranges(left))"])
+      merge = try submit("merge", mergeScript(count), array.map { ["--dependency=afterany:\($0)"] } ?? [])
+      let jobs = [array, merge].compactMap { $0 }
+      guard try follow(array, count, progress) else {
+        _ = try? Self.tool("scancel", jobs)
+        progress.clear()
+        Terminal.tell("Interrupted; the jobs are cancelled, and the same command goes on with the rest.\n")
+        return (try partial(), .interrupted)
+      }
+      left = (1...count).filter { !isFinished($0, of: count, runs) }
+      if left.isEmpty { break }
+      if let merge { _ = try? Self.tool("scancel", [merge]) }
+    }
+    progress.clear()
+    guard left.isEmpty, let merge else {
+      let names = left.prefix(5).map { "\(part($0)) (\(office)/\($0).log)" }.joined(separator: ", ")
+      throw CommandError(
+        .internalError, "\(HumanFormat.count(UInt64(left.count), "part")) did not finish, twice: \(names)")
+    }
+    while try isInQueue(merge), !Interruption.isRequested { usleep(300_000) }
+    if Interruption.isRequested { return (try partial(), .interrupted) }
+    guard ResultSet.exists(in: folder) else {
+      throw CommandError(.internalError, "the parts could not be merged: see \(office)/merge.log")
+    }
+    try? FileManager.default.removeItem(atPath: "\(folder)/parts")
+    try? FileManager.default.removeItem(atPath: office)
+    return (try ResultSet.open(folder), .done)
+  }
+
+  /// The results of a sweep that is already merged. Throws if the folder holds another sweep.
+  private func finished() throws -> (results: ResultSet, stop: Sweep.Stop) {
+    let results = try ResultSet.open(folder, readOnly: false)
+    for set in grid.sets { _ = try results.enter(set) }
+    return (results, .done)
+  }
+
+  /// Merges what an interrupted sweep has finished. Its parts are kept, and the same command continues them.
+  private func partial() throws -> ResultSet {
+    let some = (1...Self.partLimit).map(part).filter { ResultSet.exists(in: $0) }
+    let place = "\(office)/partial"
+    try? FileManager.default.removeItem(atPath: place)
+    return try ResultSet.merge(some, into: place)
+  }
+
+  // MARK: Files
+
+  /// Stores the division into parts. Throws if the folder has other parts, because seeds would then be run twice.
+  private func keepPlan(_ count: Int) throws {
+    let path = "\(office)/plan"
+    let plan = ([Version.build, "\(count)"] + command.taskArguments).joined(separator: "\n") + "\n"
+    if let found = FileManager.default.contents(atPath: path), found != Data(plan.utf8) {
+      throw ResultError.bad(
+        path: folder,
+        "holds the parts of another sweep; give this one another folder with --out, or remove \(folder)/parts and \(office)"
+      )
+    }
+    try FileManager.default.createDirectory(atPath: "\(folder)/parts", withIntermediateDirectories: true)
+    try OutputFile.write(plan.utf8, to: path)
+  }
+
+  private func ending(_ number: Int) -> String { "\(office)/\(number).end" }
+
+  /// Whether a part has finished: its sweep has ended, and each of its seeds has a result, even if that is a crash.
+  private func isFinished(_ number: Int, of count: Int, _ runs: Int) -> Bool {
+    // Runs are assigned to the parts in turn, so the first parts may have one more.
+    let mine = runs / count + (number <= runs % count ? 1 : 0)
+    return FileManager.default.fileExists(atPath: ending(number)) && ResultSet.count(in: part(number)) == mine
+  }
+
+  private func script(_ count: Int) -> String {
+    let words =
+      [Invocation.executable.path, "sweep"] + command.taskArguments + ["--jobs", "1", "--quiet", "--no-report"]
+    return """
+      #!/bin/sh
+      part="$SLURM_ARRAY_TASK_ID"
+      export FAULTLINE_COMMAND=\(Invocation.shell([Invocation.program]))
+      \(Invocation.shell(words)) --shard "$part/\(count)" --out \(Invocation.shell(["\(folder)/parts"]))/"$part"
+      code=$?
+      echo $code >\(Invocation.shell([office]))/"$part".end
+      exit $code
+
+      """
+  }
+
+  /// Merges the parts only if all of them are complete. This also works if the command that submitted the jobs has
+  /// ended.
+  private func mergeScript(_ count: Int) -> String {
+    let words = [Invocation.executable.path, "merge"] + (1...count).map(part) + ["--out", folder, "--quiet"]
+    return """
+      #!/bin/sh
+      for part in $(seq 1 \(count)); do
+        grep -qxE '0|1|2|3|70' \(Invocation.shell([office]))/"$part".end || exit 75
+      done
+      exec \(Invocation.shell(words))
+
+      """
+  }
+
+  // MARK: Slurm
+
+  private func submit(_ name: String, _ script: String, _ words: [String]) throws -> String {
+    let path = "\(office)/\(name).sh"
+    try OutputFile.write(script.utf8, to: path)
+    let log = name == "array" ? "%a.log" : "\(name).log"
+    let answer = try Self.tool(
+      "sbatch",
+      [
+        "--parsable", "--job-name=faultline-\(name)", "--ntasks=1", "--cpus-per-task=1",
+        "--output=\(office)/\(log)",
+      ]
+        + ["--chdir=\(FileManager.default.currentDirectoryPath)"] + command.sbatch + words + [path])
+    // The answer is `ID` or `ID;CLUSTER`.
+    return String(answer.prefix { $0 != ";" && !$0.isNewline })
+  }
+
+  /// - Returns: false if the user pressed Ctrl-C.
+  private func follow(_ array: String?, _ count: Int, _ progress: ProgressDisplay) throws -> Bool {
+    guard let array else { return true }
+    var rounds = 0
+    while try isInQueue(array) {
+      for _ in 0..<10 {
+        if Interruption.isRequested { return false }
+        usleep(100_000)
+        progress.show()
+      }
+      rounds += 1
+      if rounds % 3 == 0 { progress.reach(runs(count)) }
+    }
+    // Files that another node wrote may appear with a short delay.
+    usleep(200_000)
+    return true
+  }
+
+  private func runs(_ count: Int) -> Int { (1...count).reduce(0) { $0 + (ResultSet.count(in: part($1)) ?? 0) } }
+
+  private func isInQueue(_ job: String) throws -> Bool {
+    // Slurm forgets a job some minutes after its end, and `squeue` then fails.
+    guard let answer = try? Self.tool("squeue", ["--noheader", "--jobs=\(job)", "--states=all", "--format=%T"])
+    else { return false }
+    let live = ["PENDING", "RUNNING", "COMPLETING", "CONFIGURING", "SUSPENDED", "REQUEUED", "RESIZING", "STOPPED"]
+    return answer.split(whereSeparator: \.isWhitespace).contains { live.contains(String($0)) }
+  }
+
+  /// - Returns: what the tool wrote to standard output.
+  private static func tool(_ name: String, _ arguments: [String]) throws -> String {
+    let tool = try ChildProcess(["/usr/bin/env", name] + arguments, errors: .kept)
+    let text = tool.rest()
+    switch tool.wait().status {
+    case 0: return text
+    case 127: throw CommandError(.missingTool, "\(name) was not found; expected Slurm's commands on the PATH")
+    default:
+      throw CommandError(.internalError, "\(name): \(tool.said.trimmingCharacters(in: .whitespacesAndNewlines))")
+    }
+  }
+
+  /// `1-3,7`.
+  static func ranges(_ numbers: [Int]) -> String {
+    var ranges: [ClosedRange<Int>] = []
+    for number in numbers {
+      if let last = ranges.last, last.upperBound + 1 == number {
+        ranges[ranges.count - 1] = last.lowerBound...number
+      } else {
+        ranges.append(number...number)
+      }
+    }
+    return ranges.map { $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound)" }.joined(
+      separator: ",")
+  }
+}

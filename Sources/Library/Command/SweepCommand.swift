@@ -1,0 +1,123 @@
+import ArgumentParser
+import FaultlineExperiments
+import FaultlineScenarios
+import FaultlineSearch
+import Foundation
+
+/// `faultline sweep`: runs many seeds at every point of a grid, and stores the results in one file.
+struct SweepCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "sweep",
+    abstract: "Run scenarios over many seeds and settings, on all cores.",
+    discussion: """
+      The 'sweep' section of each scenario gives its seeds and settings. --seeds replaces these seeds. A scenario \
+      without seeds runs with its own seed. The results are stored continuously in DIR/results.sqlite, and the \
+      same command continues an interrupted sweep. For each kind of failure, the files of one run are kept in \
+      DIR/failures. If a seed crashes, or exceeds --timeout or --memory, this is stored as its result, and the \
+      sweep continues.
+
+      The exit code is that of the worst seed: 0 all passed · 1 a violation · 2 inconclusive · 70 a seed crashed, \
+      hung or ran out of memory. docs/sweeps.md explains the tables.
+      """)
+
+  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  var paths: [String]
+
+  @Option(help: ArgumentHelp("Run the seeds from A to B instead of the scenarios' own.", valueName: "A..B"))
+  var seeds: SeedRange?
+
+  @Option(help: ArgumentHelp("Store the results in this folder.", valueName: "dir"))
+  var out: String
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: ArgumentHelp("Maximum real time for one seed.", valueName: "duration"))
+  var timeout = TimeSpan(argument: "60s")!
+
+  @Option(help: ArgumentHelp("Maximum memory of a worker process, at least 256MiB.", valueName: "size"))
+  var memory = MemorySize(argument: "4GiB")!
+
+  @Option(help: ArgumentHelp("Stop after this much real time.", valueName: "duration"))
+  var budget: TimeSpan?
+
+  @Flag(help: "Stop at the first seed that fails.")
+  var failFast = false
+
+  @Option(
+    help: ArgumentHelp("Run only part K of N; 'faultline merge' merges the parts.", valueName: "k/n"))
+  var shard: ShardName?
+
+  @Flag(help: "Repeat seeds that crashed, hung or ran out of memory.")
+  var retry = false
+
+  @Option(help: "Number of worker processes; by default one for each core.")
+  var jobs: Int?
+
+  enum Engine: String, ExpressibleByArgument, CaseIterable { case local, slurm }
+
+  @Option(help: "Run on this machine, or as an array job of Slurm.")
+  var engine = Engine.local
+
+  @Option(
+    help: ArgumentHelp("With Slurm: number of parts; by default each has at least 1,000 runs.", valueName: "n"))
+  var parts: Int?
+
+  @Option(
+    parsing: .unconditionalSingleValue,
+    help: ArgumentHelp(
+      "With Slurm: pass this option to sbatch, such as --partition=long; may be repeated.", valueName: "option"))
+  var sbatch: [String] = []
+
+  @Flag(name: .customLong("no-report"), help: "Keep no files and pages of failures.")
+  var noReport = false
+
+  @OptionGroup var output: ResultsOutput
+
+  func validate() throws {
+    if engine == .slurm {
+      let local: [(String, Bool)] = [
+        ("--shard", shard != nil), ("--budget", budget != nil), ("--fail-fast", failFast), ("--retry", retry),
+        ("--jobs", jobs != nil),
+      ]
+      if let (name, _) = local.first(where: \.1) {
+        throw ValidationError("\(name) and --engine slurm exclude each other")
+      }
+      if let parts, !(1...SlurmSweep.partLimit).contains(parts) {
+        throw ValidationError("--parts is a number from 1 to \(SlurmSweep.partLimit)")
+      }
+    } else if parts != nil || !sbatch.isEmpty {
+      throw ValidationError("--parts and --sbatch go with --engine slurm")
+    }
+    try Jobs.check(jobs)
+    guard memory.bytes >= 256 << 20 else { throw ValidationError("--memory is a size from 256MiB") }
+  }
+
+  func run() throws {
+    let shard = try shard?.shard() ?? .whole
+    let grid = try SweepGrid.read(paths, settings: settings.texts, seeds: seeds?.seeds)
+    if !output.quiet { ScenarioFiles.tellLeftovers(in: paths) }
+    Interruption.listen()
+    for file in [output.junit, output.csv].compactMap(\.self) { try OutputFile.prepare(file) }
+    let end = engine == .slurm ? try SlurmSweep(command: self, grid: grid).run() : try local(grid, shard).run()
+    var summary = try end.results.summary()
+    summary.isStopped = end.stop != .done
+    if !noReport, end.stop != .interrupted {
+      try SweptFailures(in: out).keep(summary, of: grid, isQuiet: output.quiet)
+    }
+    try output.show(end.results, summary)
+    if end.stop == .interrupted { throw ExitCode.interrupted }
+    if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
+  }
+
+  private func local(_ grid: SweepGrid, _ shard: Shard) -> Sweep {
+    Sweep(
+      grid: grid, folder: out, shard: shard, retries: retry, timeout: timeout, memory: memory.bytes, budget: budget,
+      failsFast: failFast, workers: Jobs.count(jobs), isQuiet: output.quiet)
+  }
+
+  /// The arguments of `sweep` in each task of Slurm, except `--shard` and `--out`.
+  var taskArguments: [String] {
+    paths + ["--timeout", timeout.defaultValueDescription, "--memory", memory.defaultValueDescription]
+      + (seeds.map { ["--seeds", $0.defaultValueDescription] } ?? []) + settings.texts.flatMap { ["--set", $0] }
+  }
+}

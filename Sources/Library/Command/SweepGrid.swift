@@ -1,0 +1,96 @@
+import ArgumentParser
+import Faultline
+import FaultlineExperiments
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineResults
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import Foundation
+
+/// The runs of a sweep: every scenario at every point of its grid. All scenarios are read before any of them runs.
+struct SweepGrid {
+  struct Point {
+    /// The index in `sets`; `number` is the index of the point in that set.
+    let set: Int
+    let number: Int
+    /// The scenario at this point in canonical form, as it is sent to workers.
+    let text: String
+    let seeds: ClosedRange<UInt64>
+  }
+
+  private(set) var sets: [PlannedSet] = []
+  private(set) var points: [Point] = []
+
+  /// - Parameter seeds: replace the scenarios' own seeds, which are those of the `sweep` section or else the scenario's
+  ///   one seed.
+  /// - Throws: an error with exit code 65, and a usage error if a seed is too large for a sweep.
+  static func read(_ paths: [String], settings: [String], seeds: ClosedRange<UInt64>?) throws -> SweepGrid {
+    if let seeds, seeds.upperBound > SweepPlan.greatestSeed {
+      throw ValidationError("--seeds of a sweep end at \(SweepPlan.greatestSeed)")
+    }
+    let given = try ScenarioFiles.settings(settings)
+    let files = try ScenarioFiles.each(paths) { path throws(ScenarioError) in
+      var (points, impossible): ([String], Scenario?) = ([], nil)
+      let scenario = try ScenarioReader.read(path: path, settings: given) {
+        points.append(ScenarioWriter.yaml($0))
+        if $0.identity?.settings.obstacle != nil { impossible = $0 }
+      }
+      return (file: ScenarioFile(path: path, scenario: scenario), points: points, impossible: impossible)
+    }
+    var grid = SweepGrid()
+    var places: [String: String] = [:]
+    for (file, points, impossible) in files {
+      try (impossible ?? file.scenario).requireMachine(file.path)
+      if let reason = file.scenario.cluster.program.processes?.realTimeReason {
+        Terminal.tell("warning: \(file.path) runs in real time and cannot be repeated, because \(reason)\n")
+      }
+      let name = file.scenario.name
+      if let other = places[name] {
+        throw CommandError(
+          .badInput,
+          "\(file.path): the name '\(name)' is that of \(other) too; expected scenarios with names of their own")
+      }
+      places[name] = file.path
+      let seeds = seeds ?? file.scenario.sweep?.seeds ?? file.scenario.seed...file.scenario.seed
+      guard seeds.upperBound <= SweepPlan.greatestSeed else {
+        throw ValidationError(
+          "\(file.path.harmless): seeds of a sweep end at \(SweepPlan.greatestSeed); found \(seeds.upperBound)")
+      }
+      grid.add(file, points, settings, seeds)
+    }
+    return grid
+  }
+
+  /// The scenario at a point, as it is sent to workers; nil if there is no such point.
+  func text(scenario: String, settings: String) -> String? {
+    points.first {
+      sets[$0.set].scenario == scenario && sets[$0.set].points[$0.number].settings == settings
+    }?.text
+  }
+
+  /// - Parameter texts: the scenarios at the points of the grid, in canonical form; empty if nothing varies.
+  private mutating func add(
+    _ file: ScenarioFile, _ texts: [String], _ settings: [String], _ seeds: ClosedRange<UInt64>
+  ) {
+    var scenario = file.scenario
+    let grid = scenario.sweep?.points ?? [[]]
+    // The range of seeds does not affect the result of any seed, so it is not part of the stored scenario.
+    scenario.sweep?.seeds = nil
+    if scenario.sweep?.variations.isEmpty == true { scenario.sweep = nil }
+    let text = ScenarioWriter.yaml(scenario)
+    var planned: [PlannedSet.Point] = []
+    for (number, (point, pointText)) in zip(grid, texts.isEmpty ? [text] : texts).enumerated() {
+      let words = ["run", file.path] + (settings + point.map(\.text)).flatMap { ["--set", $0] }
+      planned.append(
+        PlannedSet.Point(
+          settings: point.map(\.text).joined(separator: ", "), command: Invocation.command(words)))
+      points.append(Point(set: sets.count, number: number, text: pointText, seeds: seeds))
+    }
+    sets.append(
+      PlannedSet(
+        scenario: scenario.name, path: file.path, text: text, version: Version.current, build: Version.build,
+        seeds: Int64(seeds.lowerBound)...Int64(seeds.upperBound), points: planned))
+  }
+}

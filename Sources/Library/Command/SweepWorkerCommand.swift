@@ -1,0 +1,81 @@
+import ArgumentParser
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineResults
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSearch
+import Foundation
+
+/// `faultline sweep-worker`: a worker process of a sweep. It reads orders as lines from standard input, and writes one
+/// line for each seed to standard output.
+struct SweepWorkerCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "sweep-worker", abstract: "Run seeds for a sweep.", shouldDisplay: false)
+
+  @Option(help: "Maximum address space in bytes.")
+  var memory: UInt64
+
+  func run() throws {
+    // Ctrl-C sends a signal to the whole process group, but only the sweep decides when its workers end.
+    signal(SIGINT, SIG_IGN)
+    signal(SIGTERM, SIG_IGN)
+    Self.endWithSweep()
+    // The hard limit stays, so that hosted processes can lift this one.
+    var limit = rlimit()
+    _ = getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
+    limit.rlim_cur = min(rlim_t(memory), limit.rlim_max)
+    _ = setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
+    FreedMemory.keepForNextRun()
+    var scenarios: [Int: Scenario] = [:]
+    let decoder = JSONDecoder()
+    while let line = readLine() {
+      let order = try decoder.decode(WorkerOrder.self, from: Data(line.utf8))
+      if let text = order.scenario { scenarios[order.point] = try ScenarioReader.read(text: text, file: "<order>") }
+      guard let scenario = scenarios[order.point] else {
+        throw ValidationError("point \(order.point) has no scenario; expected one with its first seeds")
+      }
+      for seed in order.seeds { try Terminal.write(Self.answer(scenario, seed)) }
+    }
+  }
+
+  private static func answer(_ scenario: Scenario, _ seed: UInt64) throws -> [UInt8] {
+    let (start, cpu) = (ContinuousClock.now, Self.cpu())
+    let result = try Run(scenario, seed: seed, telemetry: .off).perform()
+    var summary = result.summary(wall: start.elapsed)
+    // Expected events are included even if they did not occur.
+    let awaited = scenario.awaitedMarks.map(\.name)
+    summary.marks = result.marks.filter { $0.count > 0 || awaited.contains($0.name) }
+    let row = RunRow(summary, fingerprint: fingerprint(result, summary), cpuNS: Self.cpu() - cpu)
+    return Array(try JSONEncoder().encode(row)) + [UInt8(ascii: "\n")]
+  }
+
+  /// The fingerprint by which equal outcomes are grouped; nil if the run passed. Inconclusive runs are grouped by their
+  /// reason.
+  private static func fingerprint(_ result: RunResult, _ summary: RunSummary) -> String? {
+    if let fingerprint = result.fingerprint { return fingerprint.description }
+    guard summary.verdict != .pass else { return nil }
+    return FailureFingerprint(promise: "", role: "", detail: summary.sentence).description
+  }
+
+  /// The CPU time of this process, in nanoseconds.
+  private static func cpu() -> Int64 {
+    var time = timespec()
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
+    return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+  }
+
+  /// Ends this process as soon as the pipe from the sweep is closed, so that no worker is left, however the sweep ends.
+  private static func endWithSweep() {
+    Thread.detachNewThread {
+      var watched = pollfd(fd: STDIN_FILENO, events: 0, revents: 0)
+      while watched.revents & Int16(POLLHUP | POLLERR | POLLNVAL) == 0 {
+        watched.revents = 0
+        _ = poll(&watched, 1, -1)
+      }
+      _exit(0)
+    }
+  }
+}

@@ -1,0 +1,71 @@
+import ArgumentParser
+import FaultlineProcesses
+import FaultlineReports
+import Foundation
+import Synchronization
+
+/// Standard output and standard error, and the properties of the terminals behind them.
+package enum Terminal {
+  /// The style of text for standard output or standard error, and the number of columns. These are 100 if neither a
+  /// terminal nor the variable COLUMNS gives their number.
+  package static func page(_ descriptor: Int32) -> (style: TerminalStyle, width: Int) {
+    let environment = ProcessInfo.processInfo.environment
+    let wantsNone = environment["NO_COLOR"].map { !$0.isEmpty } ?? false || environment["TERM"] == "dumb"
+    let style: TerminalStyle = isatty(descriptor) == 1 && !wantsNone ? .colour : .plain
+    var size = winsize()
+    if ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 { return (style, Int(size.ws_col)) }
+    return (style, environment["COLUMNS"].flatMap { Int($0) }.flatMap { $0 >= 40 ? $0 : nil } ?? 100)
+  }
+
+  package static func print(_ text: String) throws { try print(styled: text.harmless) }
+
+  /// Prints text with escape codes. Names and details in it must already be free of control characters, as in all text
+  /// made with a `TerminalStyle`.
+  package static func print(styled text: String) throws { try write(Array(text.utf8)) }
+
+  /// Writes bytes unchanged, for programs.
+  ///
+  /// - Throws: `CommandError` if standard output is closed or full.
+  package static func write(_ bytes: [UInt8]) throws {
+    do {
+      try FileHandle.standardOutput.write(contentsOf: Data(bytes))
+    } catch {
+      throw CommandError(.inputOutput, "standard output: cannot write")
+    }
+  }
+
+  package static func tell(_ text: String) { tell(styled: text.harmless) }
+
+  /// Writes to standard error, with the same requirements as `print(styled:)`.
+  package static func tell(styled text: String) { try? FileHandle.standardError.write(contentsOf: Data(text.utf8)) }
+
+  /// Prints an error message.
+  package static func complain(_ message: String) { tell("error: \(message)\n") }
+}
+
+/// Whether the user has pressed Ctrl-C.
+package enum Interruption {
+  /// The millisecond of the monotonic clock in which the first signal came; 0 if none has.
+  private static let requestedAt = Atomic<Int>(0)
+
+  package static var isRequested: Bool { requestedAt.load(ordering: .relaxed) != 0 }
+
+  /// From now on, SIGINT, SIGTERM and SIGHUP request a clean end. A later signal ends the process at once. One that follows
+  /// immediately does not, because `timeout` signals both the process and its group.
+  package static func listen() {
+    // Under nohup, SIGHUP stays ignored.
+    let ignoresHangup = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+    for number in [SIGINT, SIGTERM] + (ignoresHangup ? [] : [SIGHUP]) {
+      signal(number) { number in
+        var time = timespec()
+        clock_gettime(CLOCK_MONOTONIC, &time)
+        let now = time.tv_sec * 1_000 + time.tv_nsec / 1_000_000
+        let first = Interruption.requestedAt.compareExchange(expected: 0, desired: now, ordering: .relaxed)
+        VirtualMachine.abandonRuns()
+        guard !first.exchanged, now - first.original > 100 else { return }
+        signal(number, SIG_DFL)
+        raise(number)
+      }
+    }
+  }
+}

@@ -1,0 +1,215 @@
+import ArgumentParser
+import FaultlineExperiments
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineSearch
+import Foundation
+
+/// A second process that performs the same runs from the start, and shares nothing but the files. Each process has its
+/// own hash seeds, so that a result that depends on the order of hashed elements differs.
+enum Twin {
+  /// Identifies the hash seeds of this process.
+  static var probe: String {
+    var hasher = Hasher()
+    hasher.combine("probe")
+    return "probe \(hasher.finalize())"
+  }
+
+  static let attempts = 5
+
+  /// The digests of a run: at its end, and at its checkpoints with the number of events before them.
+  struct Trail: Sendable {
+    let digest: String
+    /// `5000:1f2e…`
+    private let checkpoints: [String]
+
+    init(_ result: RunResult) {
+      digest = result.digest.hexadecimal
+      checkpoints = result.checkpoints.map { "\($0.events):\($0.digest.hexadecimal)" }
+    }
+
+    /// - Parameter line: as `line` writes it.
+    init(_ line: String) {
+      let words = line.split(separator: " ").map(String.init)
+      (digest, checkpoints) = (words.first ?? "", Array(words.dropFirst()))
+    }
+
+    var line: String { ([digest] + checkpoints).joined(separator: " ") + "\n" }
+
+    /// The last event up to which the checkpoints of two runs are equal; 0 if there is none.
+    func lastCommonEvent(with other: Trail) -> UInt64 {
+      let common = zip(checkpoints, other.checkpoints).prefix { $0 == $1 }.last
+      return common.flatMap { UInt64($0.0.prefix { $0 != ":" }) } ?? 0
+    }
+  }
+
+  /// Performs the runs in a second process, and returns their trails in the order of the runs.
+  ///
+  /// - Throws: `ExitCode` 70 if the second process failed.
+  static func trails(of command: RunCommand) throws -> [Trail] {
+    var arguments: [String] = []
+    if let seed = command.seed { arguments += ["--seed", "\(seed)"] }
+    if let seeds = command.seeds { arguments += ["--seeds", seeds.defaultValueDescription] }
+    if let jobs = command.jobs.jobs { arguments += ["--jobs", "\(jobs)"] }
+    arguments += command.settings.texts.flatMap { ["--set", $0] } + ["--"] + command.paths
+    for _ in 0..<attempts {
+      let twin = try ChildProcess.twin(arguments)
+      // A process with the same hash seeds would prove nothing.
+      guard twin.nextLine() != probe else {
+        twin.end()
+        continue
+      }
+      var trails: [Trail] = []
+      while let line = twin.nextLine() { trails.append(Trail(line)) }
+      if Interruption.isRequested {
+        twin.end()
+        throw ExitCode.interrupted
+      }
+      guard twin.wait().status == 0 else {
+        throw CommandError(.internalError, "--twice: the second process failed")
+      }
+      return trails
+    }
+    throw CommandError(.internalError, "--twice: \(attempts) processes had the same hash seeds; expected others")
+  }
+
+  /// Finds the first difference between two repetitions of a nondeterministic run, and prints it.
+  static func tellParting(of run: PlannedRun, settings: [String], after event: UInt64) throws {
+    let parting = try parting(of: run, settings: settings, after: event)
+    if Interruption.isRequested { throw Run.Interrupted() }
+    let found =
+      parting.map { "two processes part here (the digests are the run's and the process's).\n\($0)" }
+      ?? "it did not happen again in \(attempts) pairs of processes.\n"
+    Terminal.tell("\(run.file.scenario.name), seed \(run.seed): \(found)")
+  }
+
+  /// Performs a run in pairs of processes until two of them differ; nil if none do.
+  ///
+  /// - Parameter event: an event up to which earlier repetitions were equal.
+  /// - Returns: the last common lines of the two processes, and the lines that differ.
+  private static func parting(of run: PlannedRun, settings: [String], after event: UInt64) throws -> String? {
+    var start = event
+    for _ in 0..<attempts {
+      let arguments =
+        ["--seed", "\(run.seed)", "--events-after", "\(start)"] + settings.flatMap { ["--set", $0] }
+        + ["--", run.file.path]
+      let pair = (try ChildProcess.twin(arguments), try ChildProcess.twin(arguments))
+      defer {
+        pair.0.end()
+        pair.1.end()
+      }
+      guard pair.0.nextLine() != pair.1.nextLine() else { continue }
+      // The next line has the digest at the event where the log begins. If it differs, this pair differed earlier, and
+      // the next attempt logs the whole run.
+      guard pair.0.nextLine() == pair.1.nextLine() else {
+        start = 0
+        continue
+      }
+      var common: [String] = []
+      while true {
+        let (first, second) = (pair.0.nextLine(), pair.1.nextLine())
+        guard first == second else {
+          let lines = Self.differingText(from: (first, second), of: pair)
+          return common.map { "    both  \($0.prefix(Self.mostCharacters))\n" }.joined() + Self.text(of: lines)
+        }
+        guard let first else { break }
+        common.append(first)
+        if common.count > 4 { common.removeFirst() }
+      }
+    }
+    return nil
+  }
+
+  private static let mostCharacters = 200
+
+  /// All lines of an event have its digests, so the first of them differs, whichever is the cause. Returns the lines whose
+  /// texts differ, such as a packet or a line of output; or the given ones, if the event has none.
+  private static func differingText(from start: (String?, String?), of pair: (ChildProcess, ChildProcess))
+    -> (String?, String?)
+  {
+    func text(_ line: String?) -> String? { line?.replacing(#/  \[[0-9a-f ]{33}\]$/#, with: "") }
+    func event(_ line: String?) -> Substring? { line?.firstMatch(of: /#[0-9]+/)?.output }
+    var lines = start
+    while lines.0 != nil, event(lines.0) == event(start.0) || event(lines.1) == event(start.0) {
+      guard text(lines.0) == text(lines.1) else { return lines }
+      lines = (pair.0.nextLine(), pair.1.nextLine())
+    }
+    return start
+  }
+
+  /// Long lines are cut to their beginning and the place where they differ.
+  private static func text(of lines: (String?, String?)) -> String {
+    let (first, second) = (lines.0 ?? "the run is over", lines.1 ?? "the run is over")
+    let common = zip(first, second).prefix { $0 == $1 }.count
+    func cut(_ line: String) -> String {
+      guard common > mostCharacters else { return String(line.prefix(2 * mostCharacters)) }
+      return line.prefix(mostCharacters / 2) + " … " + line.dropFirst(common - 40).prefix(mostCharacters)
+    }
+    return "   first  \(cut(first))\n  second  \(cut(second))\n"
+  }
+}
+
+extension ChildProcess {
+  /// - Parameter arguments: those of `faultline twin`.
+  fileprivate static func twin(_ arguments: [String]) throws -> ChildProcess {
+    do {
+      return try ChildProcess(
+        [Invocation.executable.path, "twin"] + arguments, environment: ["SWIFT_DETERMINISTIC_HASHING": nil])
+    } catch {
+      throw CommandError(.internalError, "--twice: cannot start a second process: \(error)")
+    }
+  }
+
+  /// The next line; nil at the end, or if the user interrupts.
+  fileprivate func nextLine() -> String? {
+    if case .text(let line) = line(isInterrupted: { Interruption.isRequested }) { line } else { nil }
+  }
+}
+
+/// `faultline twin`: the process that `--twice` starts. It prints its probe, and then the digests of each run or the
+/// events of one run.
+struct TwinCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "twin", abstract: "Repeat runs for a process that compares digests.", shouldDisplay: false)
+
+  @Argument var paths: [String]
+  @Option var seed: UInt64?
+  @Option var seeds: SeedRange?
+  @OptionGroup var settings: Settings
+  @OptionGroup var jobs: Jobs
+  @Option var eventsAfter: UInt64?
+
+  func run() async throws {
+    FreedMemory.keepForNextRun()
+    try Terminal.print(Twin.probe + "\n")
+    let files = try ScenarioFiles.read(paths, settings: settings.texts)
+    let runs = PlannedRun.all(files, seed: seed, seeds: seeds)
+    if let eventsAfter { return try tellEvents(of: runs[0], after: eventsAfter) }
+    try await inOrder(count: runs.count, jobs: jobs.count) { place in
+      Result { Twin.Trail(try Run(runs[place].file.scenario, seed: runs[place].seed, telemetry: .off).perform()) }
+    } take: { _, trail in
+      try Terminal.print(trail.get().line)
+    }
+  }
+
+  /// Prints the run's digest after `event`, and then a line for each entry of the event log that follows.
+  private func tellEvents(of run: PlannedRun, after event: UInt64) throws {
+    // Progress is reported at multiples of the distance between checkpoints, and thus also at this event.
+    var before = "nothing"
+    var isPrinted = false
+    _ = try Run(run.file.scenario, seed: run.seed, telemetry: .off).perform(
+      progress: { progress in
+        if progress.events <= event { before = progress.digest.hexadecimal }
+        return !Interruption.isRequested
+      },
+      log: { entries in
+        var text = ""
+        for entry in entries where entry.event > event {
+          if !isPrinted { text += before + "\n" }
+          isPrinted = true
+          text += LogText.line(entry, digests: entry.digests != (0, 0))
+        }
+        try? Terminal.print(text)
+      })
+  }
+}

@@ -1,0 +1,87 @@
+import FaultlineHosted
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+import FaultlineWorkloads
+
+/// Lets the workloads of Faultline use your nodes. It turns an operation into a message, and the reply into an outcome.
+///
+/// ```swift
+/// static var client: Client<Message>? {
+///   Client([.generate], request: { _ in .next }) { reply in
+///     if case .id(let id) = reply { .ok(.integer(id)) } else { .unknown("no identifier") }
+///   }
+/// }
+/// ```
+///
+/// A scenario can then have each `workload` whose functions the client has; see `docs/workloads.md`. Clients have hosts of
+/// their own, and send each request once, to one node after another.
+public struct Client<Message: Sendable>: Sendable {
+  let functions: [Function]
+  let request: @Sendable (Operation) -> Message
+  let outcome: @Sendable (Message) -> Outcome
+
+  /// - Parameter functions: those that `request` accepts, such as `[.get, .put]`.
+  public init(
+    _ functions: [Function], request: @escaping @Sendable (Operation) -> Message,
+    outcome: @escaping @Sendable (Message) -> Outcome
+  ) {
+    self.functions = functions
+    self.request = request
+    self.outcome = outcome
+  }
+}
+
+/// Runs a `Client` as a process of the simulation.
+struct GuestClient<N: Node>: HostedNode {
+  private static var timer: TimerID { TimerID(0) }
+
+  private let client: Client<N.Message>
+  private let nodes: [String]
+  private let timeout: Nanoseconds
+  private var turn: Int
+  private var host = GuestHost<N>()
+  /// In the order of their deadlines.
+  private var calls: [(request: RequestID, node: Int, deadline: Instant)] = []
+
+  /// - Parameter number: the number of the client, from 0.
+  init(_ client: Client<N.Message>, number: Int, nodes: [String], timeout: Nanoseconds) {
+    self.client = client
+    self.nodes = nodes
+    self.timeout = timeout
+    turn = number
+  }
+
+  var status: Status { Status(tags: 0, epoch: 0) }
+  var details: [(name: StaticText, value: Detail)] { [("open calls", .number(UInt64(calls.count)))] }
+  var mistake: String? { host.mistake }
+
+  mutating func step(_ input: Input<Hosted>, context: inout StepContext, effects: inout Effects<Hosted>) {
+    switch input {
+    case .request(let request, .operation(let operation)):
+      guard let content = host.encode(client.request(operation)) else { return }
+      turn += 1
+      let node = operation.server.flatMap(nodes.firstIndex) ?? turn % nodes.count
+      calls.append((request, node, context.monotonic + timeout))
+      effects.send(GuestHost<N>.message(content, for: request), to: Endpoint(NodeID(UInt32(node))))
+    case .message(let message, _):
+      guard let place = calls.firstIndex(where: { $0.request == message.content.request }),
+        let reply = host.decode(message.content)
+      else { return }
+      end(place, client.outcome(reply), &effects)
+    case .timerFired:
+      while calls.first?.deadline ?? .never <= context.monotonic { end(0, .unknown("timeout"), &effects) }
+    default: return
+    }
+    if let first = calls.first {
+      effects.append(.setTimer(Self.timer, after: max(.zero, first.deadline - context.monotonic)))
+    }
+  }
+
+  private mutating func end(_ place: Int, _ outcome: Outcome, _ effects: inout Effects<Hosted>) {
+    let call = calls.remove(at: place)
+    var outcome = outcome
+    outcome.server = nodes[call.node]
+    effects.append(.reply(call.request, .outcome(outcome)))
+  }
+}

@@ -1,0 +1,53 @@
+import FaultlineExperiments
+import FaultlineReports
+import FaultlineWorld
+import Foundation
+
+/// The `output.log` of a run that has not ended. The name of the run's folder depends on its digest, so the file grows in
+/// `<root>/<scenario>/<seed>-unfinished/`. It stays there if the run is interrupted.
+package final class GrowingOutput {
+  package let path: String
+  private let folder: String
+  private let file: FileHandle
+  private let processes: [String]
+
+  /// - Parameter processes: the names of all processes, by index.
+  package init(in store: RunStore, scenario: String, seed: UInt64, processes: [String]) throws(RunStore.WriteError)
+  {
+    let usual = "\(store.root)/\(scenario)/\(seed)-unfinished"
+    // Another process may be running the same seed.
+    var folder = usual
+    var opened = Self.open(in: folder)
+    if opened == nil {
+      folder += "-\(getpid())"
+      opened = Self.open(in: folder)
+    }
+    guard let file = opened else {
+      throw RunStore.WriteError(path: folder, reason: "cannot write there: \(String(cString: strerror(errno)))")
+    }
+    self.folder = folder
+    self.file = file
+    self.processes = processes
+    path = "\(folder)/\(OutputLog.name)"
+  }
+
+  /// Returns nil if the file cannot be created, or is in use.
+  private static func open(in folder: String) -> FileHandle? {
+    try? FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    let descriptor = Foundation.open("\(folder)/\(OutputLog.name)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o666)
+    guard descriptor >= 0 else { return nil }
+    let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+    return lockf(descriptor, F_TLOCK, 0) == 0 && ftruncate(descriptor, 0) == 0 ? file : nil
+  }
+
+  package func append(_ lines: [ProcessOutput.Line]) {
+    // If the disk is full, storing the finished run reports that.
+    try? file.write(contentsOf: OutputLog.bytes(of: lines, processes: processes))
+  }
+
+  /// Called when the run has ended.
+  package func remove() {
+    unlink(path)
+    rmdir(folder)
+  }
+}

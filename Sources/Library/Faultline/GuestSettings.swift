@@ -1,0 +1,196 @@
+import FaultlineHosted
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
+
+/// How the simulation runs the nodes of another package: `NodeHosting` or `ProgramHosting`.
+protocol Hosting: Sendable {
+  /// The user's type.
+  associatedtype Guest: Sendable
+  associatedtype Checker: ProgramChecker
+  typealias Member = Checker.Watched
+
+  static var interface: ProgramInterface { get }
+  static func member(_ id: Int, of nodes: Int, _ make: @escaping @Sendable (Int) -> Guest) -> Member
+  static func guest(in member: Member) -> Guest?
+  static func checker(_ rules: RuleChecker<Member>) -> Checker
+  /// nil if no `workload` can use the nodes.
+  static var client: ClientDescription? { get }
+  /// The plan of a run with the scenario's `workload`; nil if there is none.
+  static func plan(_ scenario: Scenario, seed: UInt64, nodes: [Member], _ telemetry: TelemetryPlan)
+    -> SimulationPlan<Member>?
+}
+
+/// Runs each `Node` within the program `Hosted`.
+enum NodeHosting<Guest: Node>: Hosting {
+  typealias Checker = HostedChecker
+
+  static var interface: ProgramInterface {
+    var interface = ProgramInterface(of: Hosted.self)
+    if !Guest.messageKinds.isEmpty {
+      interface.messageKinds = Guest.messageKinds.prefix(GuestHost<Guest>.mostKinds) + ["other"]
+    }
+    if Guest.client != nil { interface.messageKinds.append("client") }
+    interface.tags = Guest.roles.prefix(32).enumerated().map { Tag(Names.keep($0.element), bit: UInt8($0.offset)) }
+    return interface
+  }
+
+  static func member(_ id: Int, of nodes: Int, _ make: @escaping @Sendable (Int) -> Guest) -> Hosted {
+    Hosted(GuestNode(id: id, of: nodes, tags: interface.tags, make: make))
+  }
+  static func guest(in member: Hosted) -> Guest? { (member.node as? GuestNode<Guest>)?.node }
+  static func checker(_ rules: RuleChecker<Hosted>) -> HostedChecker { HostedChecker(rules) }
+
+  static var client: ClientDescription? { Guest.client.map { ClientDescription($0.functions) } }
+
+  static func plan(_ scenario: Scenario, seed: UInt64, nodes: [Hosted], _ telemetry: TelemetryPlan)
+    -> SimulationPlan<Hosted>?
+  {
+    guard let workload = scenario.workload, let client = Guest.client else { return nil }
+    let names = scenario.cluster.nodes
+    let clients = (0..<workload.clients).map {
+      Hosted(GuestClient<Guest>(client, number: $0, nodes: names, timeout: workload.timeout))
+    }
+    let arrivals = workload.arrivals(nodes: nodes.count, servers: names) { generator in
+      HostedRequests { .operation(generator.request(number: $0, choices: $1)) }
+    }
+    var plan = scenario.plan(seed: seed, programs: nodes + clients, workload: arrivals, telemetry)
+    // A node cannot tell a copy from a second request.
+    plan.kindsWithoutCopies = [GuestHost<Guest>.clientKind]
+    return plan
+  }
+
+  /// Makes the requests of clients.
+  ///
+  /// - Parameter message: makes the request with a given number. It must always make the same one.
+  static func requests(
+    expectsReply: Bool, _ message: @escaping @Sendable (Int) -> Guest.Message
+  ) -> HostedRequests {
+    HostedRequests { number, _ in
+      var host = GuestHost<Guest>()
+      let message = message(Int(number))
+      guard let content = host.encode(message) else {
+        preconditionFailure("request \(number), \(message): \(host.mistake ?? "cannot be encoded")")
+      }
+      return .message(content, expectsReply: expectsReply)
+    }
+  }
+}
+
+/// The settings of a program of another package.
+protocol GuestSettings: ProgramSettings where Checker == Host.Checker {
+  associatedtype Host: Hosting
+  var nodes: Int { get }
+  func guests(over duration: Nanoseconds) -> GuestPlan<Host>
+}
+
+/// When clients send their requests.
+struct RequestSchedule {
+  let milliPerSecond: UInt64
+  let window: Range<Instant>
+}
+
+/// What happens in a run besides the scenario's faults, and what must hold.
+final class GuestPlan<Host: Hosting>: Sendable {
+  /// Makes the node with a given number, as it is before its first event.
+  let make: @Sendable (Int) -> Host.Guest
+  let source: Host.Member.Requests?
+  let requests: RequestSchedule?
+  let rules: [Rule<Host.Guest>]
+
+  init(
+    make: @escaping @Sendable (Int) -> Host.Guest, source: Host.Member.Requests?, requests: RequestSchedule?,
+    rules: [Rule<Host.Guest>]
+  ) {
+    self.make = make
+    self.source = source
+    self.requests = requests
+    self.rules = rules
+  }
+}
+
+extension GuestSettings {
+  static var about: ProgramDescription {
+    let interface = Host.interface
+    return ProgramDescription(
+      typeName, roles: interface.tags.map { .init("\($0.name)", tag: "\($0.name)") },
+      messageKinds: interface.messageKinds,
+      client: Host.client)
+  }
+
+  /// The name of the type in lower case, with a dash before each inner capital letter.
+  private static var typeName: String {
+    var name = ""
+    for letter in "\(Host.Guest.self)".prefix(while: { $0 != "<" }) {
+      if letter.isUppercase, !name.isEmpty, name.last != "-" { name += "-" }
+      name += letter.isLetter || letter.isNumber ? letter.lowercased() : "-"
+    }
+    return name
+  }
+
+  func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { guests(over: duration).requests?.window }
+
+  func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Host.Member> {
+    let guests = guests(over: scenario.duration)
+    var workload: Arrivals<Host.Member.Requests>?
+    if let source = guests.source, let requests = guests.requests {
+      workload = Arrivals(
+        source: source, pacing: .rate(milliPerSecond: requests.milliPerSecond), start: requests.window.lowerBound,
+        stop: requests.window.upperBound, targets: 0..<nodes)
+    }
+    let programs = (0..<nodes).map { Host.member($0, of: nodes, guests.make) }
+    var plan =
+      Host.plan(scenario, seed: seed, nodes: programs, telemetry)
+      ?? scenario.plan(seed: seed, programs: programs, workload: workload, telemetry)
+    plan.interface = Host.interface
+    return plan
+  }
+
+  func checker(_ scenario: Scenario, seed: UInt64) -> Host.Checker {
+    let healed = scenario.faults.map(\.schedule.end).max() ?? .zero
+    let rules = guests(over: scenario.duration).rules.map { rule in
+      let period = rule.deadline.map { healed...(healed + max(.zero, Nanoseconds($0))) }
+      return RuleChecker<Host.Member>.Rule(rule.name, within: period) { rule.holds($0.compactMap(Host.guest)) }
+    }
+    return Host.checker(RuleChecker(nodes: nodes, rules))
+  }
+}
+
+extension PlannedFault.Schedule {
+  /// The latest moment at which the fault can act.
+  fileprivate var end: Instant {
+    switch self {
+    case .once(_, let until, _): until
+    case .repeating(let nemesis): nemesis.to + (nemesis.branches.map(\.duration).max() ?? .zero)
+    }
+  }
+}
+
+/// A rule that a cluster must keep.
+public struct Rule<N: Sendable>: Sendable {
+  let name: StaticText
+  /// How long after the last fault the rule must hold for the first time; nil if it must hold after every event.
+  let deadline: Duration?
+  let holds: @Sendable ([N]) -> Bool
+
+  private init(_ name: String, _ deadline: Duration?, _ holds: @escaping @Sendable ([N]) -> Bool) {
+    self.name = Names.keep("“\(name)”")
+    self.deadline = deadline
+    self.holds = holds
+  }
+
+  /// A rule that must hold after every event. It is given the nodes that are up.
+  public static func always(_ name: String, _ holds: @escaping @Sendable ([N]) -> Bool) -> Rule {
+    Rule(name, nil, holds)
+  }
+
+  /// A rule that must hold at least once within this time after the last fault has ended.
+  public static func eventually(
+    _ name: String, within time: Duration, _ holds: @escaping @Sendable ([N]) -> Bool
+  ) -> Rule {
+    Rule(name, time, holds)
+  }
+}

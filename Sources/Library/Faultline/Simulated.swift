@@ -1,0 +1,105 @@
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineWorld
+import Foundation
+import Synchronization
+
+/// The runs of one test with one seed.
+public final class Simulated: Sendable {
+  /// The seed and the runs of the current test; nil outside of one.
+  @TaskLocal static var current: Simulated?
+
+  /// The seed of the next run: that of the current test, or `FAULTLINE_SEED`, or 1.
+  static var seed: UInt64 { current?.seed ?? seeds(of: ProcessInfo.processInfo.environment)?.lowerBound ?? 1 }
+
+  /// The seeds that the user asks for with `FAULTLINE_SEED=7` or `FAULTLINE_SEEDS=1..100000`; nil if there are none.
+  public static func seeds(of environment: [String: String]) -> ClosedRange<UInt64>? {
+    if let one = environment["FAULTLINE_SEED"].flatMap({ UInt64($0) }) { return one...one }
+    let ends = environment["FAULTLINE_SEEDS"]?.split(separator: ".").compactMap { UInt64($0) } ?? []
+    return ends.count == 2 && ends[0] <= ends[1] ? ends[0]...ends[1] : nil
+  }
+
+  /// The seed of all random choices.
+  public let seed: UInt64
+  /// The name of the scenario.
+  let name: String
+  private let keepsLog: Bool
+  private let results = Mutex<[RunResult]>([])
+  private let log = Mutex<[String]>([])
+  private let doubts = Mutex<[String]>([])
+
+  /// - Parameters:
+  ///   - name: the name of the test. Everything but small letters and digits becomes a dash.
+  ///   - keepsLog: whether to record each event, so that the first difference between two runs can be found.
+  public init(seed: UInt64, name: String, keepsLog: Bool = false) {
+    self.seed = seed
+    self.keepsLog = keepsLog
+    var short = ""
+    for letter in name.unicodeScalars where short.utf8.count < 60 {
+      let isCapital = ("A"..."Z").contains(letter)
+      let isPlain = isCapital || ("a"..."z").contains(letter) || ("0"..."9").contains(letter)
+      if isCapital || !isPlain, !short.isEmpty, short.last != "-" { short += "-" }
+      if isPlain { short += String(letter).lowercased() }
+    }
+    self.name = short.last == "-" ? String(short.dropLast()) : short.isEmpty ? "test" : short
+  }
+
+  /// Calls `body`, whose clusters then run with this seed.
+  public func run(_ body: () async throws -> Void) async rethrows {
+    try await Self.$current.withValue(self, operation: body)
+  }
+
+  func doubt(_ reason: String) { doubts.withLock { $0.append(reason) } }
+
+  /// Why the runs prove nothing; nil if they do.
+  public var doubt: String? { doubts.withLock { $0.first } }
+
+  var eventRecording: EventRecording { keepsLog ? .log : .nothing }
+
+  func add(_ result: RunResult, log entries: [LogEntry]) {
+    results.withLock { $0.append(result) }
+    if keepsLog { log.withLock { $0 += entries.map { LogText.line($0) } } }
+  }
+
+  /// Whether two tests with the same seed took the same course.
+  public func isEqual(to other: Simulated) -> Bool { digests == other.digests }
+
+  private var digests: [Digest] { results.withLock { $0.map(\.digest) } }
+
+  /// The first event that differs between two runs with a log, as the user sees it; nil if there is none.
+  public func firstDifference(from other: Simulated) -> String? {
+    let (mine, others) = (log.withLock { $0 }, other.log.withLock { $0 })
+    guard let place = (0..<max(mine.count, others.count)).first(where: { mine[at: $0] != others[at: $0] }) else {
+      return nil
+    }
+    return
+      "   first  \(mine[at: place] ?? "the run is over\n")  second  \(others[at: place] ?? "the run is over\n")"
+  }
+
+  /// Writes the files of the last run, with its page, to a folder in `folder`.
+  ///
+  /// - Parameters:
+  ///   - replay: the command that repeats the run.
+  ///   - failure: what the test has found after the run, which the page then shows.
+  /// - Returns: the path of the page; nil if nothing ran.
+  public func keep(in folder: String, replay: String, failure: String? = nil) throws -> String? {
+    guard let result = results.withLock({ $0.last }) else { return nil }
+    var summary = result.summary(version: Version.current, replay: replay)
+    if let failure, summary.verdict != .violation {
+      summary.verdict = .violation
+      summary.violations = [
+        .init(invariant: "an expectation of the test", atNS: result.end.nanoseconds, node: nil, detail: failure)
+      ]
+    }
+    // The scenario alone does not have the requests and the rules of the test, so that no command could repeat the run.
+    let kept = try RunStore(root: folder).keep(
+      result, summary, draws: result.events <= Run.mostDrawnEvents, omitting: ["scenario.yaml", TapeFile.name])
+    return DrawnRun.attachment(in: kept)
+  }
+}
+
+extension [String] {
+  fileprivate subscript(at place: Int) -> String? { place < count ? self[place] : nil }
+}

@@ -1,0 +1,34 @@
+import CFaultlineCommit
+import FaultlinePrimitives
+import Foundation
+
+/// What identifies the program.
+package enum Version {
+  /// The version number. As long as it is the same, a scenario and a seed give the same digest.
+  /// `scenarios/versions.json` has the golden digests of each version.
+  package static let number = "0.2.0"
+
+  /// The commit of the sources, such as `8884fdf3c1` or `8884fdf3c1.modified`; empty if the program was built without
+  /// the launcher or without git.
+  package static let commit = String(cString: faultline_commit())
+
+  /// The version that is stored with runs: `0.2.0+8884fdf3c1`, or only the number if the commit is unknown.
+  package static let current = commit.isEmpty ? number : "\(number)+\(commit)"
+
+  /// Whether two programs with the same `current` are certainly the same program.
+  package static let isExact = !commit.isEmpty && !commit.hasSuffix(".modified")
+
+  /// For `--version`.
+  package static let text =
+    commit.isEmpty ? "\(number) (the commit is unknown: built without git or ./faultline)" : current
+
+  /// The first eight digits of the digest of the executable. Two builds of the same version may behave differently.
+  package static let build: String = {
+    guard let bytes = try? Data(contentsOf: URL(fileURLWithPath: "/proc/self/exe"), options: .mappedIfSafe) else {
+      return "unknown"
+    }
+    var digest = Digest()
+    bytes.withUnsafeBytes { digest.fold(bytes: $0) }
+    return String(digest.hexadecimal.prefix(8))
+  }()
+}

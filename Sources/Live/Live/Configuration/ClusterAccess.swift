@@ -1,0 +1,176 @@
+#if Live
+import Foundation
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+
+/// A host and a port.
+package struct Address: Hashable, Sendable, CustomStringConvertible {
+  package var host: String
+  package var port: Int
+
+  package init(_ host: String, _ port: Int) { (self.host, self.port) = (host, port) }
+
+  package init?(_ text: String) {
+    guard let found = text.wholeMatch(of: /(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9.-]+)):([0-9]+)/)?.output,
+      let host = found.1 ?? found.2, let port = UInt16(found.3), port > 0
+    else { return nil }
+    self.init(String(host), Int(port))
+  }
+
+  package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+
+  package var isLoopback: Bool {
+    var address = in_addr()
+    return host == "localhost" || host == "::1" || host.hasPrefix("127.") && inet_pton(AF_INET, host, &address) == 1
+  }
+}
+
+/// The addresses of a node. It serves both protocols, whichever its peers use.
+package struct Addresses: Hashable, Sendable {
+  package var grpc = Address("", 0)
+  package var http = Address("", 0)
+
+  static let keys = Section("The addresses of a node.", Addresses()) {
+    Key("grpc", \.grpc, .address, "The address for gRPC.").required
+    Key("http", \.http, .address, "The address for HTTP.").required
+  }
+}
+
+package enum TransportKind: String, CaseIterable, Sendable {
+  case grpc, http1, http2
+
+  package var title: String { self == .grpc ? "gRPC" : self == .http1 ? "HTTP/1.1" : "HTTP/2" }
+}
+
+/// What nodes and clients need to reach a cluster. It is the content of a client's file, and a part of a node's.
+package struct ClusterAccess: Sendable {
+  package struct Member: Sendable {
+    package let name: String
+    package var addresses: Addresses
+  }
+
+  struct TLSFiles: Sendable {
+    var authority = "", certificate = "", key = ""
+
+    static let keys = Section("Mutual TLS. The files are PEM, and are read again when they change.", TLSFiles()) {
+      Key("ca", \.authority, .path, "The certificates of the trusted authorities.").required
+      Key(
+        "certificate", \.certificate, .path, "The own certificate chain. That of a node has its name as a DNS name."
+      ).required
+      Key("key", \.key, .path, "The private key.").required
+    }
+  }
+
+  var cluster = "local"
+  package var members: [Member] = []
+  package var transport = TransportKind.grpc
+  var tls: TLSFiles?
+  var spiffe: SPIFFESettings?
+  var tokenFile: String?
+  var maxValue = 1 << 20
+  var connectionTimeout = Nanoseconds.seconds(3)
+  var maxBackoff = Nanoseconds.milliseconds(100)
+
+  package var usesTLS: Bool { tls != nil || spiffe != nil }
+  package var names: [String] { members.map(\.name) }
+
+  func address(of node: NodeID) -> Address {
+    transport == .grpc ? members[node.index].addresses.grpc : members[node.index].addresses.http
+  }
+
+  func node(named name: String) throws(LiveError) -> NodeID {
+    guard let place = names.firstIndex(of: name) else {
+      throw LiveError(
+        .invalidArgument, "the running configuration has no node \(quoted(name)); expected \(alternatives(names))")
+    }
+    return NodeID(UInt32(place))
+  }
+
+  /// Is equal on both sides of a connection if they agree on the name of the cluster and on those of these nodes.
+  func fingerprint(_ nodes: [NodeID]) -> UInt64 {
+    var digest = Digest()
+    digest.fold(bytes: Array(([cluster] + nodes.map { names[$0.index] }).joined(separator: " ").utf8))
+    return digest.words.low
+  }
+
+  static let keys = Section("How to reach a cluster.", ClusterAccess()) {
+    Key("cluster", \.cluster, .name, "The name of the cluster. Nodes refuse the messages of another one.").required
+    Key(
+      "members", \.members, .members,
+      "All nodes that are, were or will be members, each as `NAME: {grpc: HOST:PORT, http: HOST:PORT}`. The order is the same in all files, and new nodes go to the end."
+    ).required
+    Key(
+      "transport", \.transport, .word,
+      "The protocol of outgoing connections: `grpc`, `http1`, or `http2`, which needs `tls`.")
+    Key("tls", \.tls, TLSFiles.keys.format, TLSFiles.keys.explanation).listing(TLSFiles.keys).otherwise("none")
+    Key("spiffe", \.spiffe, SPIFFESettings.keys.format, SPIFFESettings.keys.explanation).listing(
+      SPIFFESettings.keys
+    ).otherwise("none").page("spire.md#live-nodes")
+    Key(
+      "token_file", \.tokenFile, .path,
+      "A file with a secret of at least 16 characters, which each call has as its bearer token.")
+    Key(
+      "connection_timeout", \.connectionTimeout, .duration(.milliseconds(100) ... .seconds(60)),
+      "A connection is closed if an acknowledgment takes longer.")
+    Key(
+      "max_backoff", \.maxBackoff, .duration(.milliseconds(10) ... .seconds(120)),
+      "The longest pause between attempts to connect.")
+    Key("max_value", \.maxValue, .size(1...4 << 20), "The maximum size of a value. A key has at most 4 KiB.")
+  } check: { access, fields throws(ScenarioError) in
+    if access.tls != nil, let field = fields.optional("spiffe") {
+      throw field.keyError("expected either `tls` or `spiffe`")
+    }
+    if access.transport == .http2, !access.usesTLS {
+      throw try fields.required("transport").error("HTTP/2 is negotiated by TLS; expected `tls` too, or http1")
+    }
+  }
+}
+
+extension ClusterAccess {
+  /// Reads the file of a client or of a node.
+  package init(path: String) throws(ScenarioError) { self = try Self.keys.read(NodeConfiguration.fields(of: path)) }
+}
+
+extension Section {
+  func document(_ settings: Settings) -> String { write(settings).map { "\($0.0): \($0.1)\n" }.joined() }
+}
+
+extension Format<Address> {
+  static let address = Format(
+    read: { field throws(ScenarioError) in
+      let expected = "an address such as 127.0.0.1:7101"
+      guard let address = Address(try field.text(expected)) else { throw field.mismatch(expected: expected) }
+      return address
+    }, write: { Spelling.quoted("\($0)") }, schema: ["type": "string"])
+}
+
+extension Format<String> {
+  /// A relative path starts at the folder of the file.
+  static let path = Format(
+    read: { field throws(ScenarioError) in
+      let path = try field.text("a path")
+      return path.hasPrefix("/") ? path : field.keyPlace.folder + path
+    }, write: Spelling.quoted, schema: ["type": "string"])
+
+  static let name = Format.text.checked { name, field throws(ScenarioError) in
+    guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: "a name of a-z, 0-9 and -") }
+  }
+}
+
+extension Format<[ClusterAccess.Member]> {
+  fileprivate static let members = Format(
+    read: { field throws(ScenarioError) in
+      guard let entries = field.entries, (1...256).contains(entries.count) else {
+        throw field.mismatch(expected: "a map of 1 to 256 nodes")
+      }
+      return try entries.map { name, member throws(ScenarioError) in
+        guard ScenarioReader.isName(name, limit: 63) else {
+          throw member.keyError("expected a name of a-z, 0-9 and -")
+        }
+        return ClusterAccess.Member(name: name, addresses: try Addresses.keys.read(member))
+      }
+    }, write: { $0.map { "\n  \(Spelling.word($0.name)): \(Addresses.keys.format.write($0.addresses))" }.joined() },
+    schema: ["type": "object"])
+}
+#endif

@@ -1,0 +1,121 @@
+#if Live
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import FaultlineScenarioLanguage
+import FaultlineTelemetry
+
+/// The content of a node's file.
+package struct NodeConfiguration: Sendable {
+  /// The maximum size of a batch in bytes. It has room for the largest request and the largest AppendEntries.
+  static let batchLimit = 16 << 20
+
+  var name = ""
+  var access = ClusterAccess()
+  var data = ""
+  var listen: Addresses?
+  var clients: [String]?
+  var maxConnections = 900
+  var compresses: Bool?
+  var record: String?
+  var recordLimit = 256 << 20
+  var seed: UInt64?
+  var otlp: String?
+  var otlpProtocol = OTLPProtocol.protobuf
+  var sampler = TelemetrySettings().sampler
+  var propagators: [Propagator] = [.b3, .traceContext]
+  var raft = RaftSettings()
+
+  var id: NodeID { NodeID(UInt32(access.names.firstIndex(of: name) ?? 0)) }
+  var addresses: Addresses { listen ?? access.members[id.index].addresses }
+  var voters: [NodeID] { raft.voters ?? access.members.indices.map { NodeID(UInt32($0)) } }
+
+  /// The table of all keys, in Markdown.
+  package static var table: String {
+    (["| key | default | meaning |", "|---|---|---|"] + keys.rows.map(\.markdown)).map { $0 + "\n" }.joined()
+  }
+
+  static let keys = Section("A node.", NodeConfiguration()) {
+    Key("name", \.name, .name, "The node's name in `members`.").required
+    ClusterAccess.keys.keys.map { $0.within(\.access) }
+    Key("data", \.data, .path, "The data directory.").required
+    Key(
+      "listen", \.listen, Addresses.keys.format,
+      "The addresses to listen on. All but loopback need `tls` or `token_file`."
+    )
+    .otherwise("as in `members`")
+    Key(
+      "clients", \.clients, .names,
+      "The clients that are admitted besides the nodes: DNS names with `tls`, and IDs with `spiffe`."
+    ).otherwise("all")
+    Key(
+      "max_connections", \.maxConnections, .integer(16...1_000_000),
+      "Above this number, the oldest connection that has shown no credentials is closed.")
+    Key("compression", \.compresses, .flag, "Whether batches of entries are compressed from 4 KiB on.").otherwise(
+      "off on loopback")
+    Key(
+      "record", \.record, .path,
+      "A folder in which each incarnation records its inputs, including all keys and values.")
+    Key("record_limit", \.recordLimit, .size(1_024...3 << 30), "A recording ends at this size.")
+    Key("seed", \.seed, .integer(0 ... .max), "The seed of the election timeouts. It must differ between nodes.")
+      .otherwise("random")
+    Key("otlp", \.otlp, .receiver, "The URL of a receiver of spans and metrics. Without it, no spans are recorded.")
+    Key("otlp_protocol", \.otlpProtocol, .word, "`http/protobuf`, `http/json` or `grpc`.")
+    Key("sampler", \.sampler, .sampler, "Which spans are recorded.").otherwise("as the caller, or all").page(
+      "telemetry.md")
+    Key(
+      "propagation", \.propagators, .propagators,
+      "The formats in which the trace context of calls is read. The last one found counts.")
+    Key(
+      "raft", \.raft, { RaftSettings.keys($0?.access.names ?? []).format },
+      "As `cluster.raft` in a scenario. `voters` are the voters with which the cluster began, and never change."
+    ).otherwise("as in a scenario").page("scenarios.md")
+  } check: { node, fields throws(ScenarioError) in
+    try ClusterAccess.keys.check(&node.access, fields)
+    _ = try fields.required("name").word(of: node.access.names)
+    if !node.access.usesTLS, let clients = fields.optional("clients") {
+      throw clients.keyError("names need `tls`")
+    }
+    if !node.access.usesTLS, node.access.tokenFile == nil,
+      let open = [node.addresses.grpc, node.addresses.http].first(where: { !$0.isLoopback })
+    {
+      throw try fields.required(node.listen == nil ? "members" : "listen")
+        .keyError("\(open) is not a loopback address; expected `tls` or `token_file` too")
+    }
+    guard let raft = fields.optional("raft") else { return }
+    if node.raft.randomises || node.raft.begin.term > 0 {
+      throw raft.error("`randomise` and `begin` are for scenarios")
+    }
+    if max(node.raft.rules.limits.bytesPerMessage, node.raft.rules.limits.snapshotPiece) > 4 << 20 {
+      throw raft.error("expected at most 4MiB for `batch_size` and `snapshots.piece`")
+    }
+  }
+
+  static func fields(of path: String) throws(ScenarioError) -> FieldReader {
+    guard let tree = try YAMLTree.read(text: SourceText.read(path: path), file: path) else {
+      throw ScenarioError(
+        at: Place(file: path), "the file is empty; expected a file as 'faultline-live init' writes it")
+    }
+    return try FieldReader(tree, name: "", keys: keys.names, whole: "the configuration")
+  }
+}
+
+extension NodeConfiguration {
+  package init(path: String) throws(ScenarioError) { self = try Self.keys.read(Self.fields(of: path)) }
+}
+
+extension Format<[String]> {
+  fileprivate static let names = Format(
+    read: { field throws(ScenarioError) in
+      try field.list("a list of names").map { name throws(ScenarioError) in try name.text("a name") }
+    }, write: { Spelling.list($0.map(Spelling.quoted)) }, schema: ["type": "array"])
+}
+
+extension Format<String> {
+  fileprivate static let receiver = Format.text.checked { url, field throws(ScenarioError) in
+    guard url.wholeMatch(of: /https?:\/\/[^\s?#@]+/) != nil else {
+      throw field.mismatch(expected: "a URL such as http://127.0.0.1:4318")
+    }
+  }
+}
+#endif

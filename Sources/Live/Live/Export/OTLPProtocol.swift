@@ -1,0 +1,122 @@
+#if Live
+import AsyncHTTPClient
+import FaultlineCompression
+import Foundation
+import GRPCCore
+import FaultlineLiveProtocol
+import NIOCore
+import FaultlineObservability
+import SwiftProtobuf
+import Synchronization
+
+/// The transports of OTLP, with their names in `OTEL_EXPORTER_OTLP_PROTOCOL`.
+package enum OTLPProtocol: String, CaseIterable, Sendable {
+  case protobuf = "http/protobuf"
+  case json = "http/json"
+  case grpc
+
+  /// It blocks its thread, which must not be one of Swift's concurrency.
+  package var transport: OTLPExporter.Transport {
+    let channel = GRPCChannel()
+    return { json, signal, exporter in
+      let body = self == .json ? json : try Self.protobuf(json, signal)
+      return try blocking {
+        self == .grpc ? await channel.export(body, signal, exporter) : await post(body, signal, exporter)
+      }
+    }
+  }
+
+  private func post(_ body: [UInt8], _ signal: OTLPFile.Signal, _ exporter: OTLPExporter) async
+    -> OTLPExporter.Attempt
+  {
+    var request = HTTPClientRequest(url: "\(exporter.endpoint)/v1/\(signal.rawValue)")
+    (request.method, request.body) = (
+      .POST, .bytes(ByteBuffer(bytes: exporter.compresses ? Gzip.compressed(body) : body))
+    )
+    request.headers = [
+      "content-type": self == .json ? "application/json" : "application/x-protobuf", "user-agent": "faultline",
+    ]
+    if exporter.compresses { request.headers.add(name: "content-encoding", value: "gzip") }
+    for (name, value) in exporter.headers { request.headers.replaceOrAdd(name: name, value: value) }
+    do {
+      let response = try await Self.client.execute(request, timeout: .nanoseconds(exporter.timeout.count))
+      let (status, answer) = (Int(response.status.code), try await response.body.collect(upTo: 4 << 20))
+      if self == .protobuf, (200..<300).contains(status) { return Self.receipt(Array(buffer: answer)) }
+      let text = String(decoding: answer.readableBytesView.filter { $0 >= 32 }, as: UTF8.self)
+      return OTLPExporter.read(status: status, retryAfter: response.headers["retry-after"].first, text)
+    } catch {
+      return .failed(LiveError(error).message, isTemporary: true)
+    }
+  }
+
+  private static let client = {
+    var config = HTTPClient.Configuration(redirectConfiguration: .disallow, timeout: .init(read: .seconds(60)))
+    config.connectionPool.retryConnectionEstablishment = false
+    return HTTPClient(configuration: config)
+  }()
+
+  private final class GRPCChannel: Sendable {
+    /// Source: OTLP 1.x, "OTLP/gRPC Response", "Failures".
+    private static let retryable: [RPCError.Code] = [
+      .cancelled, .deadlineExceeded, .aborted, .outOfRange, .unavailable, .dataLoss,
+    ]
+
+    private let connection = Mutex<GRPCConnection?>(nil)
+
+    func export(_ body: [UInt8], _ signal: OTLPFile.Signal, _ exporter: OTLPExporter) async -> OTLPExporter.Attempt
+    {
+      let service = signal == .traces ? "trace.v1.TraceService" : "metrics.v1.MetricsService"
+      let method = MethodDescriptor(
+        fullyQualifiedService: "opentelemetry.proto.collector.\(service)", method: "Export")
+      do {
+        return receipt(
+          try await connect(exporter).call(method, body, timeout: exporter.timeout, compresses: exporter.compresses)
+        )
+      } catch {
+        connection.withLock { $0.take() }?.close()
+        return .failed(
+          LiveError(error).message,
+          isTemporary: (error as? RPCError).map { Self.retryable.contains($0.code) } ?? false)
+      }
+    }
+
+    private func connect(_ exporter: OTLPExporter) throws -> GRPCConnection {
+      if let open = connection.withLock({ $0 }) { return open }
+      let url = URL(string: exporter.endpoint)
+      var metadata = Metadata()
+      for (name, value) in exporter.headers { metadata.replaceOrAddString(value, forKey: name.lowercased()) }
+      let isSecure = url?.scheme == "https"
+      let new = try GRPCConnection(
+        to: Address(url?.host ?? "", url?.port ?? (isSecure ? 443 : 80)), isSecure ? .tls : .plaintext, metadata)
+      connection.withLock { $0 = new }
+      return new
+    }
+  }
+
+  private static func receipt(_ answer: [UInt8]) -> OTLPExporter.Attempt {
+    guard let partial = try? Otlp_Response(serializedBytes: answer).partialSuccess else {
+      return .failed("the answer is not protobuf; expected that of an OTLP receiver", isTemporary: false)
+    }
+    return .accepted(.init(rejected: Int(partial.rejected), message: partial.errorMessage))
+  }
+
+  /// OTLP/JSON differs from the JSON of protobuf in its IDs, which are hexadecimal instead of base64.
+  private static func protobuf(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> [UInt8] {
+    var parts = json.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
+    let keys = ["traceId", "spanId", "parentSpanId"].map { ArraySlice($0.utf8) }
+    for place in parts.indices.dropFirst(2)
+    where parts[place - 1].elementsEqual(":".utf8) && keys.contains(parts[place - 2]) {
+      let id = UInt128(String(decoding: parts[place], as: UTF8.self), radix: 16) ?? 0
+      parts[place] = withUnsafeBytes(of: id.bigEndian) {
+        ArraySlice(Data($0.suffix(parts[place].count / 2)).base64EncodedData())
+      }
+    }
+    let type: any Message.Type = signal == .traces ? Otlp_TraceRequest.self : Otlp_MetricsRequest.self
+    do {
+      return try type.init(jsonUTF8Bytes: Array(parts.joined(separator: [UInt8(ascii: "\"")]))).serializedBytes()
+    } catch {
+      throw ObservabilityError.badInput("the \(signal.rawValue) are not OTLP/JSON as a run writes it (\(error))")
+    }
+  }
+}
+#endif

@@ -1,0 +1,258 @@
+#if Live
+import Foundation
+import FaultlineWorkloads
+import FaultlineLiveHost
+import FaultlineLiveProtocol
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftKVProgram
+import SwiftProtobuf
+import FaultlineTelemetry
+
+struct APICall: Sendable {
+  let deadline: Instant
+  var context: TraceContext?
+}
+
+/// A method with its handler.
+struct Route: Sendable {
+  let method: Method
+  let request: any SwiftProtobuf.Message.Type
+  let handle: @Sendable (any SwiftProtobuf.Message, APICall) async throws -> any SwiftProtobuf.Message
+
+  init<Request: SwiftProtobuf.Message>(
+    _ method: Method, _ handle: @escaping @Sendable (Request, APICall) async throws -> any SwiftProtobuf.Message
+  ) {
+    (self.method, request) = (method, Request.self)
+    self.handle = { try await handle($0 as? Request ?? Request(), $1) }
+  }
+}
+
+/// The methods in `api/kv.proto`.
+extension LiveNode {
+  var routes: [Route] {
+    [
+      Route(.get, get), Route(.put, put), Route(.delete, delete), Route(.compareAndSet, compareAndSet),
+      Route(.scan, scan),
+      Route(.openSession, openSession), Route(.status) { (_: StatusRequest, _) in await self.status() },
+      Route(.membership, changeMembership), Route(.transfer, transfer),
+    ]
+  }
+
+  // MARK: Keys and values
+
+  private func get(_ request: GetRequest, _ call: APICall) async throws -> GetResponse {
+    let mode: ReadMode =
+      switch request.consistency {
+      case .linearizable: .readIndex
+      case .lease: .lease
+      case .follower: .follower
+      case .session: .session
+      case .stale: .stale
+      case .UNRECOGNIZED(let number): throw LiveError(.invalidArgument, "there is no consistency \(number)")
+      }
+    // The program keeps a read until its index is applied, even if the caller has gone.
+    if mode == .session {
+      try await poll(call, "the node has not applied min_index") { $0.applied >= request.minIndex }
+    }
+    let outcome = try await perform(.get(KVKey(Array(request.key)), mode), Session(), call)
+    return .with { response in
+      if case .value(let value?) = outcome.result { response.value = Data(value) }
+      response.index = outcome.index
+    }
+  }
+
+  private func put(_ request: PutRequest, _ call: APICall) async throws -> WriteResponse {
+    let outcome = try await perform(.put(KVKey(Array(request.key)), Array(request.value)), request.session, call)
+    return .with { $0.index = outcome.index }
+  }
+
+  private func delete(_ request: DeleteRequest, _ call: APICall) async throws -> WriteResponse {
+    let outcome = try await perform(.delete(KVKey(Array(request.key))), request.session, call)
+    return .with { $0.index = outcome.index }
+  }
+
+  private func compareAndSet(_ request: CompareAndSetRequest, _ call: APICall) async throws -> CompareAndSetResponse
+  {
+    let expected = request.hasExpected ? Array(request.expected) : nil
+    let outcome = try await perform(
+      .compareAndSet(KVKey(Array(request.key)), expected: expected, new: Array(request.value)), request.session,
+      call)
+    return .with { ($0.swapped, $0.index) = (outcome.result == .done, outcome.index) }
+  }
+
+  /// After a linearizable read, the store has every write that was acknowledged before the call began.
+  private func scan(_ request: ScanRequest, _ call: APICall) async throws -> ScanResponse {
+    guard request.limit <= 10_000 else {
+      throw LiveError(.invalidArgument, "the limit is \(request.limit); expected at most 10000")
+    }
+    _ = try await perform(.get(KVKey([0]), .readIndex), Session(), call)
+    let (server, limit) = (await withServer { $0 }, request.limit == 0 ? 100 : Int(request.limit))
+    return await inBackground { Self.page(request, limit: limit, of: server) }
+  }
+
+  private static func page(_ request: ScanRequest, limit: Int, of server: KVServer) -> ScanResponse {
+    var (response, size) = (ScanResponse.with { $0.index = server.applied }, 0)
+    let after = request.hasAfter ? Array(request.after) : nil
+    for (key, value) in server.scan(prefix: Array(request.prefix), after: after, limit: limit + 1) {
+      response.more = response.pairs.count == limit || size >= 2 << 20
+      if response.more { break }
+      response.pairs.append(.with { ($0.key, $0.value) = (Data(key), Data(value)) })
+      size += key.count + value.count
+    }
+    return response
+  }
+
+  private func openSession(_: OpenSessionRequest, _ call: APICall) async throws -> Session {
+    guard case .sessionOpened(let answer)? = try await ask(.openSession(SessionRequest(wish: RequestID(0))), call)
+    else {
+      throw LiveError(.deadlineExceeded, "no session was opened in time")
+    }
+    guard answer.session != 0 else { throw redirection(to: answer.leader) }
+    return .with { $0.id = answer.session }
+  }
+
+  private func perform(_ operation: KVOperation, _ session: Session, _ call: APICall) async throws -> KVOutcome {
+    try check(operation)
+    guard (session.id == 0) == (session.request == 0), session.oldestOpen <= session.request,
+      !session.hasOldestOpen || session.request - session.oldestOpen <= 10_000
+    else {
+      throw LiveError(
+        .invalidArgument,
+        "expected a session with an id, a request from 1 on, and an oldest_open up to 10000 below it")
+    }
+    let request = KVRequest(
+      // The number also tells the spans of concurrent reads apart.
+      request: RequestID(session.id == 0 ? call.context?.span ?? 0 : session.request), attempt: 1,
+      session: session.id,
+      oldestOpen: RequestID(session.hasOldestOpen ? session.oldestOpen : session.request), operation: operation)
+    guard case .response(let response)? = try await ask(.request(request), call) else {
+      throw LiveError(.deadlineExceeded, "there was no outcome in time; a write may still be applied")
+    }
+    switch response.answer {
+    case .outcome(let outcome) where outcome.kind == .ok: return outcome
+    case .outcome: throw LiveError(.overloaded, "too many requests wait for a majority")
+    case .refused(let leader): throw redirection(to: leader)
+    case .expired: throw LiveError(.sessionExpired, "the session \(session.id) is not open")
+    case .conflict:
+      throw LiveError(
+        .conflict, "the session \(session.id) has used the number \(session.request) for another request")
+    }
+  }
+
+  /// - Returns: the program's answer; nil if there is none by the deadline.
+  private func ask(_ message: KVMessage, _ call: APICall) async throws -> KVMessage? {
+    guard !host.isBehind else { throw refuse("overloaded", .overloaded, "the node is behind with its requests") }
+    return try await callers.withCaller(until: call.deadline) { caller in
+      host.give([(.message(message, from: caller.endpoint), call.context)], bytes: message.wireSize)
+      return await caller.answers.first { _ in true }?.first
+    }
+  }
+
+  private func redirection(to leader: NodeID?) -> LiveError {
+    guard let leader, leader != config.id else {
+      return LiveError(.unavailable, "\(config.name) knows no leader, or is not a member")
+    }
+    return LiveError(.notLeader, "\(name(leader)) is the leader", leader: name(leader))
+  }
+
+  // MARK: The cluster
+
+  func status() async -> StatusResponse {
+    await withServer { [self] server in
+      let raft = server.raft
+      return .with { status in
+        (status.name, status.version, status.role) = (config.name, version, "\(raft.role.name)")
+        (status.term, status.applied, status.leader) = (raft.term, server.applied, raft.leader.map(name) ?? "")
+        (status.voters, status.learners) = (
+          raft.configuration.voters.map(name), raft.configuration.learners.map(name)
+        )
+        (status.changing, status.impaired) = (!raft.isMembershipSettled, raft.state.lost != .nothing)
+      }
+    }
+  }
+
+  private func changeMembership(_ request: MembershipRequest, _ call: APICall) async throws -> StatusResponse {
+    try await requireLeadership()
+    let (adding, learning, removing) = try (
+      request.add.map(config.access.node), request.learn.map(config.access.node),
+      request.remove.map(config.access.node)
+    )
+    guard request.abandon == (adding + learning + removing).isEmpty else {
+      throw LiveError(.invalidArgument, "expected either nodes to add, learn or remove, or abandon")
+    }
+    // The program drops a command that it cannot carry out. A trial on a copy tells the reason.
+    try await poll(call, "another change is in progress; it can be abandoned") { [self] server in
+      var (raft, actions) = (server.raft, Outbox<Action>())
+      do throws(MembershipRefusal) {
+        try raft.change(
+          request.abandon ? .abandon : .become(adding: adding, learning: learning, removing: removing), &actions)
+        return true
+      } catch .tooEarly, .underWay {
+        return false
+      } catch {
+        throw error == .notLeader ? redirection(to: raft.leader) : conflict(error.summary)
+      }
+    }
+    host.give(
+      .admin(
+        request.abandon
+          ? AdminCommand.abandon : .membership(adding: adding, learning: learning, removing: removing, turning: []))
+    )
+    try await poll(call, "the change is not complete; it continues, and new nodes must run for that") { server in
+      let group = server.raft.configuration
+      return server.raft.isMembershipSettled && adding.allSatisfy(group.voters.contains)
+        && learning.allSatisfy(group.learners.contains) && !removing.contains(where: group.members.contains)
+    }
+    return await status()
+  }
+
+  func transfer(_ request: TransferRequest, _ call: APICall) async throws -> StatusResponse {
+    try await requireLeadership()
+    let successor = request.to.isEmpty ? nil : try config.access.node(named: request.to)
+    var (raft, actions) = (await withServer { $0.raft }, Outbox<Action>())
+    do { try raft.transferLeadership(to: successor, at: .monotonic, &actions) } catch {
+      throw error == .notLeader ? redirection(to: raft.leader) : conflict(error.summary)
+    }
+    host.give(.admin(AdminCommand.transferLeadership(to: successor.map { [$0] } ?? [])))
+    try await poll(call, "the leadership was not transferred in time") { server in
+      server.raft.leader.map { leader in successor.map { $0 == leader } ?? (leader != server.raft.id) } ?? false
+    }
+    return await status()
+  }
+
+  /// Only the leader judges a command, since another node may have an older list of members.
+  private func requireLeadership() async throws {
+    let leader = await withServer { $0.raft.leader }
+    guard leader == config.id else { throw redirection(to: leader) }
+  }
+
+  private func poll(_ call: APICall, _ problem: String, until isDone: @escaping @Sendable (KVServer) throws -> Bool)
+    async throws
+  {
+    while try await !withServer({ server in Result { try isDone(server) } }).get() {
+      guard .monotonic < call.deadline, (try? await Task.sleep(for: .milliseconds(5))) != nil else {
+        throw LiveError(.deadlineExceeded, problem)
+      }
+    }
+  }
+
+  private func withServer<Value: Sendable>(_ look: @escaping @Sendable (KVServer) -> Value) async -> Value {
+    await host.inspect { program in
+      guard let server = program.server else { preconditionFailure("a node hosts a server") }
+      return look(server)
+    }
+  }
+
+  /// The log may name a node that is not in this node's configuration yet.
+  private func name(_ node: NodeID) -> String {
+    node.index < config.access.members.count ? config.access.members[node.index].name : "#\(node.index + 1)"
+  }
+
+  /// Raft calls the nodes n1, n2 and so on.
+  private func conflict(_ reason: String) -> LiveError {
+    LiveError(.conflict, reason.replacing(/\bn([1-9][0-9]*)/) { name(NodeID((UInt32($0.output.1) ?? 1) - 1)) })
+  }
+}
+#endif

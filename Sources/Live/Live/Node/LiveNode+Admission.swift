@@ -1,0 +1,209 @@
+#if Live
+import FaultlineCompression
+import FaultlineWorkloads
+import FaultlineLanguage
+import FaultlineLiveHost
+import NIOCore
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import SwiftProtobuf
+import FaultlineTelemetry
+
+/// What a listener knows about a call before it has read the request.
+struct Incoming: Sendable {
+  let transport: TransportKind
+  /// With names in lowercase.
+  let headers: Headers
+  /// The DNS names in the caller's certificate; nil without TLS.
+  let names: [String]?
+
+  subscript(name: String) -> String? { headers.first { $0.name == name }?.value }
+
+  /// Five seconds by default, and at most a minute.
+  func deadline() throws(LiveError) -> Instant {
+    // The gRPC library cancels a call at its deadline, which `StreamCheck` gives to each.
+    if transport == .grpc { return .monotonic + .seconds(60) }
+    guard let text = self["faultline-timeout"] else { return .monotonic + .seconds(5) }
+    guard let timeout = try? Units.duration(text) else {
+      throw LiveError(
+        .invalidArgument, "faultline-timeout: found \(quoted(text)); expected a duration such as 500ms")
+    }
+    return .monotonic + min(timeout, .seconds(60))
+  }
+}
+
+/// What both listeners do with a call: they authorize, decode, measure and trace it.
+extension LiveNode {
+  /// Counts a refusal, and returns its error.
+  func refuse(_ reason: StaticText, _ code: LiveError.Code, _ message: String) -> LiveError {
+    telemetry.add(SeriesKey(.refusals, reason))
+    return LiveError(code, message)
+  }
+
+  /// Protects the connection of a call from eviction. With TLS, a call shows that the handshake has succeeded.
+  func keep(_ connection: any Channel, ifAccepted authorization: String?) {
+    if credentials.token?.accepts(authorization) ?? true { gate.keep(connection) }
+  }
+
+  func authorize(_ call: Incoming) throws(LiveError) {
+    if let token = credentials.token, !token.accepts(call["authorization"]) {
+      throw refuse("wrong_token", .unauthenticated, "the bearer token is missing or wrong")
+    }
+    if let clients = config.clients, !(clients + config.access.names).contains(where: (call.names ?? []).contains) {
+      throw refuse("wrong_name", .permissionDenied, "the certificate has no name that is in `clients`")
+    }
+    if credentials.tls == nil, credentials.token == nil, call.transport != .grpc,
+      !isLocal(host: call["host"], origin: call["origin"])
+    {
+      throw refuse(
+        "foreign_origin", .permissionDenied, "a node without `tls` or `token_file` serves only loopback names")
+    }
+  }
+
+  /// Handles a call of the API, and returns the encoded response.
+  func serve(_ route: Route, _ call: Incoming, body: () async throws -> [UInt8]) async throws(LiveError) -> [UInt8]
+  {
+    let (since, isGRPC) = (Instant.monotonic, call.transport == .grpc)
+    let name = isGRPC ? route.method.grpcName : route.method.httpName
+    var span = telemetry.hasSpans ? telemetry.beginRequest(name, under: parent(of: call)) : nil
+    var failure: LiveError.Code?
+    defer {
+      span?.notes += attributes(route.method, call, failure).map(Traces.Note.attribute)
+      telemetry.endRequest(name, since: since, span, failure)
+    }
+    do {
+      try authorize(call)
+      let (deadline, bytes) = (try call.deadline(), try await body())
+      guard .monotonic < deadline else {
+        throw refuse("too_slow", .deadlineExceeded, "the request has arrived after its deadline")
+      }
+      let request: any Message
+      do {
+        request =
+          try isGRPC || bytes.isEmpty
+          ? route.request.init(serializedBytes: bytes) : route.request.init(jsonUTF8Bytes: bytes)
+      } catch {
+        throw refuse(
+          "malformed", .invalidArgument,
+          "expected a \(route.request.protoMessageName)\(isGRPC ? "" : " in JSON, with keys and values in base64") (\("\(error)".prefix(100)))"
+        )
+      }
+      let response = try await route.handle(request, APICall(deadline: deadline, context: span?.context))
+      return try isGRPC ? response.serializedBytes() : response.jsonUTF8Bytes()
+    } catch {
+      failure = LiveError(error).code
+      throw LiveError(error)
+    }
+  }
+
+  private func parent(of call: Incoming) -> TraceContext? {
+    let found = config.propagators.extract(call.headers)
+    return found.parent.map {
+      TraceContext(
+        trace: $0.trace, span: $0.span, process: Batch.remoteProcess, isSampled: found.decision != .notSampled)
+    }
+  }
+
+  /// Source: OpenTelemetry semantic conventions 1.30, "HTTP server span" and "gRPC".
+  private func attributes(_ method: Method, _ call: Incoming, _ failure: LiveError.Code?) -> [(
+    StaticText, AttributeValue
+  )] {
+    guard call.transport != .grpc else {
+      return [
+        ("rpc.system", .text("grpc")), ("rpc.service", .text("faultline.v1.KeyValue")),
+        ("rpc.method", .text(method.name)),
+        ("rpc.grpc.status_code", .integer(Int64(failure?.statuses.grpc.rawValue ?? 0))),
+        ("server.address", .host(config.id)),
+      ]
+    }
+    return [
+      ("http.request.method", .text("POST")), ("http.route", .text(method.path)), ("url.path", .text(method.path)),
+      ("url.scheme", .text(call.names == nil ? "http" : "https")), ("server.address", .host(config.id)),
+      ("network.protocol.version", .text(call.transport == .http2 ? "2" : "1.1")),
+      ("http.response.status_code", .integer(Int64(failure?.statuses.http ?? 200))),
+    ]
+  }
+
+  // MARK: Batches
+
+  /// Gives the messages of a batch to the program, or none if one is invalid. While the program is behind, this waits, and so does
+  /// the sender.
+  func receive(_ bytes: [UInt8], _ call: Incoming, from caller: Callers.Caller) async throws -> Batch {
+    while host.isBehind { try await Task.sleep(for: .milliseconds(2)) }
+    let batch: Batch
+    do { batch = try Batch(bytes, limit: NodeConfiguration.batchLimit) } catch Frame.Fault.tooLarge {
+      throw refuse("too_large", .tooLarge, "the batch is too large")
+    } catch {
+      throw refuse("malformed", .invalidArgument, "the batch is malformed: \(error)")
+    }
+    let (header, isClient) = (batch.header, batch.header.lane == .client)
+    guard header.cluster == peers.fingerprint(of: header), header.to == config.id else {
+      throw refuse(
+        "wrong_cluster", .permissionDenied,
+        "this is \(config.name) of \(config.access.cluster); expected the same `cluster`, `members` and `raft.voters`"
+      )
+    }
+    for (message, _) in batch.items {
+      switch message {
+      case .request(let request) where isClient: try check(request.operation)
+      case .openSession where isClient, .raft where !isClient, .versionRefused where !isClient: break
+      default: throw refuse("malformed", .invalidArgument, "the batch has a message that its sender may not send")
+      }
+    }
+    if !isClient { try check(header, call) }
+    for (message, _) in batch.items { leaderCommit.note(message) }
+    var postponed: [KVRequest] = []
+    let inputs = batch.items.compactMap { message, context -> (Input<RaftKV>, TraceContext?)? in
+      let input = Input<RaftKV>.message(message, from: isClient ? caller.endpoint : Endpoint(header.from))
+      guard case .request(let request) = message else { return (input, context) }
+      if request.operation.kind == .get, !callers.admitsRead(of: caller) {
+        postponed.append(request)
+        return nil
+      }
+      return (input, callers.begin(request, of: caller, under: context))
+    }
+    if !postponed.isEmpty { callers.postpone(postponed, of: caller, at: config.id) }
+    if !inputs.isEmpty { host.give(inputs, bytes: batch.items.reduce(0) { $0 + $1.message.wireSize }) }
+    return batch
+  }
+
+  private func check(_ header: Batch.Header, _ call: Incoming) throws(LiveError) {
+    let sender = config.access.members[header.from.index].name
+    guard call.names?.contains(sender) ?? true else {
+      throw refuse("wrong_name", .permissionDenied, "the certificate is not that of \(sender)")
+    }
+    guard peers.isNew(header) else {
+      throw refuse("replayed", .conflict, "a later batch of \(sender) has arrived before")
+    }
+  }
+
+  func check(_ operation: KVOperation) throws(LiveError) {
+    guard !operation.key.bytes.isEmpty else { throw refuse("malformed", .invalidArgument, "the key is empty") }
+    if let problem = operation.excess(maxValue: config.access.maxValue) {
+      throw refuse("too_large", .tooLarge, problem)
+    }
+  }
+}
+
+extension KVOperation {
+  /// Says what is too large; nil if nothing is.
+  func excess(maxValue: Int) -> String? {
+    if key.bytes.count > 4_096 { return "the key has \(key.bytes.count) bytes; expected at most 4096" }
+    let size =
+      switch self {
+      case .get, .delete: 0
+      case .put(_, let value), .append(_, let value), .add(_, let value): value.count
+      case .compareAndSet(_, let expected, let new): max(expected?.count ?? 0, new.count)
+      }
+    return size > maxValue ? "the value has \(size) bytes; expected at most \(maxValue) (max_value)" : nil
+  }
+}
+
+/// Whether a request does not come from the page of another site, which a browser lets reach loopback, also by DNS rebinding.
+func isLocal(host: String?, origin: String?) -> Bool {
+  guard let host else { return origin == nil }
+  let name = host.lastIndex(of: ":").flatMap { host.hasSuffix("]") ? nil : host[..<$0] } ?? host[...]
+  return (name == "[::1]" || Address(String(name), 0).isLoopback) && (origin == nil || origin == "http://\(host)")
+}
+#endif

@@ -1,0 +1,121 @@
+#if Live
+import Foundation
+import HTTPTypes
+import Hummingbird
+import FaultlineLiveHost
+import NIOCore
+import NIOSSL
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import FaultlineReports
+import X509
+
+extension LiveNode {
+  func serveHTTP() async throws {
+    let router = Router(context: ChannelContext.self)
+    func on(
+      _ method: HTTPRequest.Method, _ path: String,
+      _ handle: @escaping @Sendable (Request, Incoming) async throws -> Response
+    ) {
+      router.on(RouterPath(path), method: method) { [self] request, context in
+        do { return try await handle(request, incoming(request, context.channel)) } catch {
+          return response(LiveError(error), path)
+        }
+      }
+    }
+    for route in routes {
+      on(.get, "\(route.method.path)") { _, _ in
+        throw LiveError(.invalidArgument, "expected POST; see /openapi.yaml")
+      }
+      on(.post, "\(route.method.path)") { [self] request, call in
+        // A compare-and-set has two values, and base64 adds a third to each.
+        let limit = 3 * config.access.maxValue + 16_384
+        return Response(
+          try await serve(route, call) { try await body(of: request, limit: limit) }, "application/json")
+      }
+    }
+    on(.post, "\(Method.exchange.path)", exchangeBatch)
+    on(.get, "/metrics") { [self] _, call in
+      try authorize(call)
+      return Response(
+        OpenMetricsText.file(await source(), hasTimes: false),
+        "application/openmetrics-text; version=1.0.0; charset=utf-8")
+    }
+    on(.get, "/healthz") { [self] _, _ in
+      // It does not answer if the program's thread is stuck.
+      await host.inspect { _ in }
+      return Response(Array("ok\n".utf8), "text/plain")
+    }
+    on(.get, "/readyz") { [self] _, _ in
+      let status = await status()
+      if isStopping.load(ordering: .relaxed) { throw LiveError(.unavailable, "the node is stopping") }
+      if !(status.voters + status.learners).contains(status.name) {
+        throw LiveError(.unavailable, "the node is not a member")
+      }
+      if status.leader.isEmpty { throw LiveError(.unavailable, "the node knows no leader") }
+      if status.impaired { throw LiveError(.unavailable, "the node has lost data") }
+      try await awaitEntries(upTo: leaderCommit.index(in: status.term))
+      return Response(Array("ok\n".utf8), "text/plain")
+    }
+    on(.get, "/openapi.yaml") { _, _ in Response(PackageResources.openapi_yaml, "application/yaml") }
+    try await router.serve(on: config.addresses.http, gate, credentials)
+  }
+
+  /// A follower is always a little behind its leader, so it gets the time of an election to apply the entries.
+  private func awaitEntries(upTo index: UInt64) async throws {
+    let deadline = .monotonic + config.raft.rules.timing.maxElectionTimeout
+    while case let applied = await status().applied, applied < index {
+      guard .monotonic < deadline else {
+        throw LiveError(.unavailable, "the node is \(index - applied) entries behind its leader")
+      }
+      try await Task.sleep(for: .milliseconds(10))
+    }
+  }
+
+  private func exchangeBatch(_ request: Request, _ call: Incoming) async throws -> Response {
+    try authorize(call)
+    let bytes = try await body(of: request, limit: NodeConfiguration.batchLimit)
+    return try await callers.withCaller(until: call.deadline()) { caller in
+      let batch = try await receive(bytes, call, from: caller)
+      let expected = batch.header.lane == .client ? batch.items.count : 0
+      var (messages, answers) = ([KVMessage](), caller.answers.makeAsyncIterator())
+      while messages.count < expected, let more = await answers.next() { messages += more }
+      // The client repeats the requests whose answers do not fit.
+      return Response(Batch.answers(messages)[0].encoded(), "application/octet-stream")
+    }
+  }
+
+  private func incoming(_ request: Request, _ channel: any Channel) async -> Incoming {
+    // The parent of a connection is the listener, and that of an HTTP/2 stream is the connection.
+    let connection = channel.parent?.parent == nil ? channel : channel.parent ?? channel
+    keep(connection, ifAccepted: request.headers[.authorization])
+    var names: [String]?
+    if config.access.usesTLS {
+      names = credentials.names(
+        in: (try? await connection.nioSSL_peerCertificate().get()).flatMap(Certificate.init))
+    }
+    let host = request.head.authority.map { [("host", $0)] } ?? []
+    return Incoming(
+      transport: connection === channel ? .http1 : .http2,
+      headers: host + request.headers.map { ($0.name.canonicalName, $0.value) },
+      names: names)
+  }
+
+  private func body(of request: Request, limit: Int) async throws -> [UInt8] {
+    guard let body = try await request.bytes(limit: limit) else {
+      throw refuse("too_large", .tooLarge, "the request has more than \(limit) bytes")
+    }
+    return body
+  }
+
+  private func response(_ error: LiveError, _ path: String) -> Response {
+    var response = Response(error)
+    if let leader = config.access.members.first(where: { $0.name == error.leader }) {
+      response.headers[.location] =
+        "\(config.access.usesTLS ? "https" : "http")://\(leader.addresses.http)\(path)"
+    }
+    if error.code == .unauthenticated { response.headers[.wwwAuthenticate] = "Bearer" }
+    return response
+  }
+}
+#endif

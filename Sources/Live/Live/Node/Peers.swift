@@ -1,0 +1,97 @@
+#if Live
+import FaultlineLiveHost
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftKVProgram
+import Synchronization
+
+/// A node's links to the other nodes, three to each, and what it has last received from them.
+final class Peers: Sendable {
+  /// What the batches between this node and each peer have as their cluster; at the node's own place, those of clients.
+  private let fingerprints: [UInt64]
+  private let id: NodeID
+  /// By node and lane; none for the node itself.
+  private let links: [[Link]]
+  private let received: Mutex<[[(incarnation: UInt64, sequence: UInt64)]]>
+  private let names: [String]
+  private let heartbeat: Nanoseconds
+
+  init(_ config: NodeConfiguration, _ host: RealHost<RaftKV>, _ credentials: Credentials) {
+    (id, names, heartbeat) = (config.id, config.access.names, config.raft.rules.timing.heartbeat)
+    let fingerprints = names.indices.map { NodeID(UInt32($0)) }.map { peer in
+      config.access.fingerprint(peer == config.id ? [peer] : [peer, config.id].sorted() + config.voters)
+    }
+    self.fingerprints = fingerprints
+    var header = Batch.Header()
+    header.from = config.id
+    // The number of starts would repeat after a restore from a backup.
+    header.incarnation = .random(in: 1 ... .max)
+    links = names.indices.map { peer in
+      (header.to, header.cluster) = (NodeID(UInt32(peer)), fingerprints[peer])
+      let compresses = config.compresses ?? !config.access.address(of: header.to).isLoopback
+      return (header.to == config.id ? [] : [Batch.Lane.control, .entries, .snapshots]).map { lane in
+        header.lane = lane
+        // Snapshots are compressed already.
+        return Link(header, host, config.access, credentials, compresses: compresses && lane == .entries)
+      }
+    }
+    received = Mutex(links.map { $0.map { _ in (0, 0) } })
+  }
+
+  func add(_ item: Batch.Item, to peer: NodeID) {
+    func link(_ lane: Batch.Lane) -> Link { links[peer.index][Int(lane.rawValue)] }
+    switch item.message {
+    case .raft(.installSnapshot(let message), _) where !message.piece.isEmpty: link(.snapshots).add(item)
+    // A follower rejects a heartbeat that overtakes entries, and the leader sends them again. So a heartbeat takes its own lane
+    // only if no entries are on their way, or if they are stuck.
+    case .raft(.appendEntries(let message), _)
+    where !message.entries.isEmpty || link(.entries).isFlowing(within: heartbeat):
+      link(.entries).add(item)
+    default: link(.control).add(item)
+    }
+  }
+
+  func flush() {
+    for link in links.joined() { link.flush() }
+  }
+
+  /// What a received batch must have as its cluster; nil if its sender is unknown.
+  func fingerprint(of header: Batch.Header) -> UInt64? {
+    if header.lane == .client { return fingerprints[id.index] }
+    return header.from != id && header.from.index < fingerprints.count ? fingerprints[header.from.index] : nil
+  }
+
+  /// Whether the batch is newer than the last one of its lane, or from another process. Raft ignores what is outdated.
+  func isNew(_ header: Batch.Header) -> Bool {
+    received.withLock { received in
+      let (peer, lane) = (header.from.index, Int(header.lane.rawValue))
+      let last = received[peer][lane]
+      guard header.incarnation != last.incarnation || header.sequence > last.sequence else { return false }
+      received[peer][lane] = (header.incarnation, header.sequence)
+      return true
+    }
+  }
+
+  func run() async throws {
+    try await withThrowingDiscardingTaskGroup { group in
+      defer { group.cancelAll() }
+      for link in links.joined() { group.addTask(operation: link.run) }
+      var problems = links.map { _ in LiveError.Code?.none }
+      while true {
+        for (peer, lanes) in links.enumerated() {
+          // Followers stay connected to each other, so that an election does not begin with handshakes.
+          for link in lanes.prefix(2) { link.flush(connects: true) }
+          let failure = lanes.first?.failure
+          guard exchange(&problems[peer], with: failure?.code) != failure?.code else { continue }
+          if let failure {
+            log("peer_unreachable", ["peer": names[peer], "reason": failure])
+          } else {
+            log("peer_reachable", ["peer": names[peer]])
+          }
+        }
+        try await Task.sleep(for: .milliseconds(500))
+      }
+    }
+  }
+}
+#endif

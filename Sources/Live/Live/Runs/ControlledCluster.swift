@@ -1,0 +1,259 @@
+#if Live
+import FaultlineExperiments
+import Foundation
+import FaultlineWorkloads
+import FaultlineLiveHost
+import FaultlineLiveProtocol
+import NIOCore
+import NIOPosix
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import FaultlineRecordings
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Real nodes, clients and proxies, to which a simulation gives the faults and operations of a scenario in real time.
+///
+/// Each node is a process. Each client is a thread of this process. All state belongs to one event loop.
+final class ControlledCluster: @unchecked Sendable {
+  private struct Host {
+    /// The cluster as this host sees it: through its proxies.
+    var access: ClusterAccess
+    var node: WatchedProcess?
+    var client: ClientHost?
+    var incarnation: UInt64 = 0
+    var isPaused = false
+    /// A new process waits until the old one has released its data directory.
+    var isEnding = false
+    var mustStart = false
+    var mustWipe = false
+  }
+
+  let loop: any EventLoop
+  var control: ControlSimulation
+  private(set) var timeline = ProcessTimeline(origin: .zero)
+  /// The output of the nodes, and their memory and descriptors in each second.
+  private(set) var output = ""
+  private(set) var usage = "second,node,incarnation,resident_bytes,descriptors,cpu_seconds\n"
+  /// What has failed although no fault was meant to cause it.
+  private(set) var failures: [String] = []
+
+  private let local: LocalCluster
+  private let plan: SimulationPlan<RaftKV>
+  private let patience: Nanoseconds
+  private let version: String
+  private let credentials: Credentials
+  private let administrator: LiveClient
+  private var hosts: [Host]
+  private var connections: [ProxyConnection] = []
+  private var origin = (monotonic: Instant.zero, deadline: NIODeadline.now())
+  private var isRunning = false
+
+  var now: Instant { .zero + (.monotonic - origin.monotonic) }
+  var recordings: String { local.folder + "/inputs" }
+
+  init(_ live: LiveScenario, _ local: LocalCluster, version: String, on loop: any EventLoop) throws {
+    let scenario = Run(live.scenario, telemetry: .off).scenario
+    (self.local, self.version, self.loop) = (local, version, loop)
+    plan = live.raft.plan(scenario, seed: scenario.seed, .off)
+    patience = scenario.workload?.calls.attemptTimeout ?? .seconds(1)
+    var controlPlan = scenario.plan(
+      seed: scenario.seed, programs: plan.programs.map { _ in StandIn() }, workload: plan.workload?.value, .off)
+    controlPlan.variants = plan.variants.map { $0.map { _ in StandIn() } }
+    (controlPlan.schedule, controlPlan.shufflesTies, controlPlan.sparesDisks) = (.earliest, false, plan.sparesDisks)
+    control = Simulation(controlPlan, checker: OrderBook())
+    (credentials, administrator) = try (Credentials(local.access), LiveClient(local.access))
+    hosts = plan.names.map { Host(access: local.access(for: $0)) }
+  }
+
+  /// Opens the proxies, and begins the run. It is not called on the loop.
+  func start() throws {
+    for from in hosts.indices {
+      for to in 0..<plan.nodes where to != from {
+        let address = try openProxy(from: NodeID(UInt32(from)), to: NodeID(UInt32(to)))
+        hosts[from].access.members[to].addresses = Addresses(grpc: address, http: address)
+      }
+    }
+    try loop.submit { [self] in
+      (origin, isRunning) = ((.monotonic, .now()), true)
+      timeline = ProcessTimeline(origin: origin.monotonic)
+      loop.scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(1)) { [self] task in
+        guard isRunning else { return task.cancel() }
+        advance()
+        connections = connections.filter { $0.update() }
+      }
+      loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { [self] task in
+        if isRunning { measure() } else { task.cancel() }
+      }
+    }.wait()
+  }
+
+  /// Ends all processes. It is not called on the loop.
+  func stop() {
+    let ending = try? loop.submit { [self] in
+      advance()
+      (isRunning, connections) = (false, [])
+      return hosts.map { ($0.node, $0.client) }
+    }.wait()
+    for (node, client) in ending ?? [] {
+      node?.end()
+      client?.stop()
+    }
+  }
+
+  func schedule(at time: Instant, _ work: @escaping @Sendable () -> Void) {
+    loop.scheduleTask(deadline: origin.deadline + .nanoseconds(time.nanoseconds), work)
+  }
+
+  /// Lets the simulation catch up with the clock, and carries out what it has decided.
+  func advance() {
+    guard isRunning else { return }
+    _ = control.run(until: min(now, .zero + plan.duration))
+    for (index, order) in exchange(&control.checker.orders, with: []) {
+      switch order {
+      case .start:
+        hosts[index].mustStart = true
+        startIfDue(index)
+      case .kill: kill(index)
+      case .wipe: hosts[index].mustWipe = true
+      case .request(let request, let operation): hosts[index].client?.host.give(.request(request, operation))
+      case .command(let command): give(command, to: NodeID(UInt32(index)))
+      }
+    }
+    for index in hosts.indices
+    where !hosts[index].isEnding && hosts[index].isPaused != (control.state(ofProcess: index) == .paused) {
+      hosts[index].isPaused.toggle()
+      hosts[index].node?.signal(hosts[index].isPaused ? SIGSTOP : SIGCONT)
+      hosts[index].client?.host.set(isPaused: hosts[index].isPaused)
+      timeline.add(hosts[index].isPaused ? .stopped : .continued, index, at: .monotonic)
+    }
+  }
+
+  private func openProxy(from: NodeID, to: NodeID) throws -> Address {
+    let node = local.access.address(of: to)
+    let target = try SocketAddress(ipAddress: node.host, port: node.port)
+    let listener = try ServerBootstrap(group: loop).childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+      .childChannelInitializer { [self] channel in
+        loop.makeCompletedFuture {
+          connections.append(try ProxyConnection(channel, from: from, to: to, at: target, self))
+        }
+      }.bind(to: SocketAddress(ipAddress: node.host, port: 0)).wait()
+    return Address(node.host, listener.localAddress?.port ?? 0)
+  }
+
+  // MARK: Processes
+
+  private func startIfDue(_ index: Int) {
+    guard isRunning, !hosts[index].isEnding, exchange(&hosts[index].mustStart, with: false) else { return }
+    let (variant, incarnation) = (control.variant(of: index), hosts[index].incarnation)
+    let program = variant == 0 ? plan.programs[index] : plan.variants[variant - 1][index]
+    let seed = avalanche(plan.seed ^ UInt64(index + 1) << 48 ^ incarnation << 24)
+    do {
+      if let section = program.section {
+        try startNode(index, section, seed: seed)
+      } else {
+        try startClient(index, program, seed: seed)
+      }
+    } catch {
+      failures.append("\(plan.names[index]) could not start: \(error)")
+    }
+  }
+
+  private func startNode(_ index: Int, _ raft: RaftSettings, seed: UInt64) throws {
+    let (name, incarnation) = (plan.names[index], hosts[index].incarnation)
+    if exchange(&hosts[index].mustWipe, with: false) {
+      try? FileManager.default.removeItem(atPath: "\(local.folder)/\(name)/files")
+    }
+    var config = NodeConfiguration()
+    (config.name, config.data, config.access, config.raft) = (name, name, hosts[index].access, raft)
+    (config.record, config.recordLimit, config.seed, config.maxConnections) = (recordings, 3 << 30, seed, 10_000)
+    let path = "\(local.folder)/\(name).yaml"
+    try NodeConfiguration.keys.document(config).write(toFile: path, atomically: false, encoding: .utf8)
+    hosts[index].node = try WatchedProcess([WatchedProcess.program, "node", "--config", path]) { [self] line in
+      loop.execute { self.read(line, of: index, incarnation) }
+    } ended: { [self] status in
+      loop.execute { self.ended(index, incarnation, status) }
+    }
+  }
+
+  private func startClient(_ index: Int, _ program: RaftKV, seed: UInt64) throws {
+    let (access, incarnation) = (hosts[index].access, hosts[index].incarnation)
+    let recorder = try InputRecorder(
+      .init(version: version, cluster: access.cluster, nodes: access.names, process: index, seed: seed, program),
+      folder: recordings, name: plan.names[index], incarnation: incarnation, limit: 3 << 30
+    ) { [self] reason in loop.execute { self.failures.append(reason) } }
+    let host = RealHost(program, seed: seed, recorder: recorder)
+    hosts[index].client = ClientHost(host, access, credentials, patience: patience) { [self] request, outcome in
+      loop.execute { self.report(.reply(request, outcome), of: index, incarnation) }
+    }
+  }
+
+  private func kill(_ index: Int) {
+    hosts[index].node?.signal(SIGKILL)
+    hosts[index].client.take()?.stop()
+    timeline.add(.killed, index, at: .monotonic)
+    hosts[index].incarnation += 1
+    (hosts[index].isEnding, hosts[index].mustStart, hosts[index].isPaused) = (
+      hosts[index].node != nil, false, false
+    )
+  }
+
+  private func ended(_ index: Int, _ incarnation: UInt64, _ status: Int32?) {
+    (hosts[index].node, hosts[index].isEnding) = (nil, false)
+    if isRunning, hosts[index].incarnation == incarnation {
+      let how = status.map { "with the exit code \($0)" } ?? "by a signal"
+      failures.append("\(plan.names[index]) ended \(how) at \(HumanFormat.moment(now.nanoseconds)); see nodes.log")
+      report(.exit, of: index, incarnation)
+    }
+    startIfDue(index)
+  }
+
+  private func read(_ line: String, of index: Int, _ incarnation: UInt64) {
+    output += String(format: "%.3f ", (now - .zero).seconds) + "\(plan.names[index]) \(line)\n"
+    let words = line.split { $0 == " " || $0 == "=" }.dropFirst(2).map(String.init)
+    if words.starts(with: ["event", "recording_ended"]) { failures.append(line) }
+    guard words.count == 6, words[1] == "role", let term = UInt64(words[5]) else { return }
+    let tags = RaftKV.tags.filter { words[3].split(separator: ",").contains("\($0.name)") }.reduce(0) {
+      $0 | UInt32(1) << $1.bit
+    }
+    report(.status(Status(tags: tags, epoch: term)), of: index, incarnation)
+  }
+
+  private func report(_ report: StandIn.Report, of index: Int, _ incarnation: UInt64) {
+    advance()
+    guard isRunning, hosts[index].incarnation == incarnation else { return }
+    control.inject(.admin(report), into: index)
+    advance()
+  }
+
+  /// As in a simulation, a command reaches the leader whatever is cut, and a refusal is not reported.
+  private func give(_ command: AdminCommand, to node: NodeID) {
+    Task { [administrator, all = plan.names] () -> StatusResponse in
+      func names(_ nodes: [NodeID]) -> [String] { nodes.map { all[$0.index] } }
+      var request = MembershipRequest()
+      switch command {
+      case .transferLeadership(let to):
+        let request = TransferRequest.with { if to.count == 1 { $0.to = names(to)[0] } }
+        return try await administrator.call(.transfer, request, at: node, timeout: .seconds(5))
+      case .abandon: request.abandon = true
+      case .membership(let adding, let learning, let removing, let turning):
+        let voters = try await administrator.status(of: all[node.index]).voters
+        request.add = names(adding) + names(turning).filter { !voters.contains($0) }
+        (request.learn, request.remove) = (
+          names(learning), names(removing) + names(turning).filter(voters.contains)
+        )
+      }
+      return try await administrator.call(.membership, request, at: node, timeout: .seconds(30))
+    }
+  }
+
+  private func measure() {
+    for (name, host) in zip(plan.names, hosts) where !host.isEnding {
+      guard let used = host.node?.usage else { continue }
+      usage +=
+        "\(now.nanoseconds / 1_000_000_000),\(name),\(host.incarnation),\(used.residentBytes),\(used.descriptors),\(used.cpuSeconds)\n"
+    }
+  }
+}
+#endif

@@ -1,0 +1,93 @@
+#if Live
+import FaultlineExperiments
+import Foundation
+import NIOPosix
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineRecordings
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineWorld
+
+/// A scenario that has run on real processes. It is judged afterwards, by repeating the recorded steps under the checkers.
+package struct LiveRun: Sendable {
+  package let live: LiveScenario
+  /// Such as "5 processes over gRPC".
+  package let description: String
+  private let cluster: ControlledCluster
+  private let recorded: RecordedRun
+
+  /// Blocks for the duration of the scenario.
+  ///
+  /// - Parameters:
+  ///   - parent: the folder in which the nodes have their data meanwhile.
+  ///   - progress: gets the time so far; it returns false to stop the run.
+  package init(
+    _ live: LiveScenario, over transport: TransportKind, usesTLS: Bool, in parent: String, version: String,
+    progress: (Nanoseconds) -> Bool
+  ) throws {
+    let scenario = live.scenario
+    let local = try LocalCluster.temporary(
+      in: parent, name: scenario.name, nodes: scenario.cluster.nodes, transport, usesTLS: usesTLS)
+    defer { local.remove() }
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let cluster: ControlledCluster
+    do {
+      defer { try? group.syncShutdownGracefully() }
+      cluster = try ControlledCluster(live, local, version: version, on: group.next())
+      defer { cluster.stop() }
+      try cluster.start()
+      while case let time = cluster.now - Instant.zero, time < scenario.duration {
+        guard progress(time) else { throw Run.Interrupted() }
+        usleep(50_000)
+      }
+    }
+    var inputs: [UInt8] = []
+    for name in ((try? FileManager.default.contentsOfDirectory(atPath: cluster.recordings)) ?? []).sorted() {
+      inputs += InputRecording.wholeBlocks(of: try RunFolder.file(name, of: cluster.recordings).bytes)
+    }
+    (self.live, self.cluster, recorded) = (live, cluster, RecordedRun(scenario, inputs: inputs, cluster.timeline))
+    description =
+      HumanFormat.count(UInt64(scenario.cluster.nodes.count), one: "process", many: "processes")
+      + " over \(transport.title)\(local.access.tls == nil ? "" : " with mutual TLS")"
+  }
+
+  /// The files that a simulated run does not have.
+  package func files() throws -> [RunStore.File] {
+    try recorded.files() + [
+      .init("nodes.log", Array(cluster.output.utf8)), .init("resources.csv", Array(cluster.usage.utf8)),
+    ]
+  }
+
+  package func judge() throws -> (result: RunResult, trace: EventTrace) {
+    let run = Run(live.scenario)
+    var (replayed, playback) = try recorded.replay(run.telemetry)
+    replayed.adopt(from: cluster.control)
+    let (all, duringSync) = playback.kills
+    let kills =
+      all == 0
+      ? ""
+      : "; \(HumanFormat.count(UInt64(all), "kill")) of a started program, \(HumanFormat.count(UInt64(duringSync))) during a write"
+    var findings = [
+      Finding(
+        name: "processes", outcome: cluster.failures.isEmpty ? .held : .violated,
+        detail: cluster.failures.first ?? "none ended by itself" + kills)
+    ]
+    if !live.omissions.isEmpty {
+      findings.append(
+        Finding(
+          name: "left_out", outcome: .inconclusive,
+          detail: "the run had no " + live.omissions.joined(separator: "; no ")))
+    }
+    guard var result = run.judge(replayed, adding: findings) else { throw Run.Interrupted() }
+    // Bounds such as a least number of elections may count on the faults that were left out.
+    for place in result.findings.indices
+    where !live.omissions.isEmpty && result.findings[place].outcome == .violated {
+      if Scenario.measures.contains(where: { result.findings[place].name.hasPrefix($0.name) }) {
+        result.findings[place].outcome = .inconclusive
+      }
+    }
+    return (result, replayed.simulation.eventTrace())
+  }
+}
+#endif

@@ -1,0 +1,168 @@
+#if Live
+import FaultlineExperiments
+import Foundation
+import FaultlineLiveHost
+import FaultlineLiveProtocol
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
+
+/// Measures puts on three nodes with `fsync`, beside the bare write-ahead log and etcd on the same disk.
+package struct Throughput: Sendable {
+  package struct Measurement: Sendable {
+    package var perSecond = 0.0
+    /// In nanoseconds, ascending.
+    package var latencies: [Double] = []
+    /// The number of cores that the servers and the clients kept busy.
+    package var serverCores = 0.0, clientCores = 0.0
+  }
+
+  /// How the clients reach the cluster.
+  package enum Style: Sendable {
+    /// They share a `LiveClient`, and so its batches.
+    case shared
+    /// Each put is a call of the public API, and each client has a connection of its own.
+    case calls
+  }
+
+  package static let clients = 64
+  private static let value = [UInt8](repeating: 42, count: 100)
+
+  private let folder: String
+  private let duration: Nanoseconds
+  private let isInterrupted: @Sendable () -> Bool
+
+  package init(in folder: String, for duration: Nanoseconds, isInterrupted: @escaping @Sendable () -> Bool) {
+    (self.folder, self.duration, self.isInterrupted) = (folder, duration, isInterrupted)
+  }
+
+  /// The best case of group commit: one thread, and a record of each client in every sync.
+  package func log() throws -> Measurement {
+    let local = try LocalCluster.temporary(in: folder, name: "bench", nodes: ["n1"], .grpc, usesTLS: false)
+    defer { local.remove() }
+    let disk = try DataDirectory<RaftRecord>(locking: local.folder + "/n1")
+    _ = try disk.recover()
+    // As large as the entry of a put.
+    let record = RaftRecord.entry(Entry(term: 1, command: Self.value + [UInt8](repeating: 1, count: 40)))
+    var found = Measurement()
+    let (start, cpu) = (Instant.monotonic, Self.ownCPU)
+    while case let begin = Instant.monotonic, begin < start + duration, !isInterrupted() {
+      try disk.commit(Array(repeating: .append(record, RaftRecord.logFile), count: Self.clients))
+      found.latencies.append(Double((.monotonic - begin).count))
+    }
+    found.latencies.sort()
+    (found.perSecond, found.serverCores) = (
+      Double(found.latencies.count * Self.clients) / duration.seconds, (Self.ownCPU - cpu) / duration.seconds
+    )
+    return found
+  }
+
+  package func cluster(_ transport: TransportKind, _ style: Style) async throws -> Measurement {
+    let local = try LocalCluster.temporary(
+      in: folder, name: "bench", nodes: ["n1", "n2", "n3"], transport, usesTLS: false)
+    defer { local.remove() }
+    let nodes = try local.access.names.map {
+      try WatchedProcess([WatchedProcess.program, "node", "--config", "\(local.folder)/\($0).yaml"])
+    }
+    defer { for node in nodes { node.end() } }
+    let client = try LiveClient(local.access, timeout: .seconds(20))
+    try await client.put([0], [])
+    guard style == .calls else { return try await load(nodes) { _, key in try await client.put(key, Self.value) } }
+    let leader = try local.access.node(named: await client.transferLeadership().leader ?? "")
+    return try await load(nodes, .put) { try local.access.connect(to: leader, Credentials(local.access)) }
+  }
+
+  /// Loads etcd with the same client, whose requests have the same field numbers, and then with `etcdctl check perf`.
+  ///
+  /// - Returns: nil if etcd is not installed.
+  package func etcd(checksItself: Bool) async throws -> (Measurement, own: String?)? {
+    guard let etcd = Self.tool("etcd"), let etcdctl = Self.tool("etcdctl") else { return nil }
+    let local = try LocalCluster.temporary(
+      in: folder, name: "bench", nodes: ["n1", "n2", "n3"], .grpc, usesTLS: false)
+    defer { local.remove() }
+    let members = local.access.members
+    let nodes = try members.map { member in
+      let (clients, peers) = ("http://\(member.addresses.grpc)", "http://\(member.addresses.http)")
+      return try WatchedProcess([
+        etcd, "--name", member.name, "--data-dir", "\(local.folder)/etcd-\(member.name)", "--listen-client-urls",
+        clients,
+        "--advertise-client-urls", clients, "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
+        "--initial-cluster", members.map { "\($0.name)=http://\($0.addresses.http)" }.joined(separator: ","),
+      ])
+    }
+    defer { for node in nodes { node.end() } }
+    func control(_ words: String...) throws -> [Substring] {
+      let endpoints = members.map { "\($0.addresses.grpc)" }.joined(separator: ",")
+      let child = try ChildProcess(
+        [etcdctl, "--endpoints", endpoints, "--command-timeout=20s"] + words, errors: .output)
+      defer { child.end() }
+      return child.rest(isInterrupted: isInterrupted).split(whereSeparator: \.isNewline)
+    }
+    _ = try control("put", "ready", "yes")
+    let leads = try control("endpoint", "status").first { $0.contains(", true,") }
+    guard let leader = leads.flatMap({ Address(String($0.prefix { $0 != "," })) }) else {
+      throw LiveError(.unavailable, "etcd has elected no leader")
+    }
+    let found = try await load(nodes, Method("Put", "", service: "etcdserverpb.KV")) {
+      try GRPCConnection(to: leader)
+    }
+    return (
+      found,
+      checksItself
+        ? try control("check", "perf", "--load=xl").first { $0.contains("Throughput") }.map(String.init) : nil
+    )
+  }
+
+  private func load(_ nodes: [WatchedProcess], _ method: Method, connect: () throws -> any Connection) async throws
+    -> Measurement
+  {
+    let connections = try (0..<Self.clients).map { _ in try connect() }
+    defer { for connection in connections { connection.close() } }
+    return try await load(nodes) { client, key in
+      let request = PutRequest.with { ($0.key, $0.value) = (Data(key), Data(Self.value)) }
+      do { let _: WriteResponse = try await connections[client].call(method, request, timeout: .seconds(10)) } catch
+      { throw LiveError(error) }
+    }
+  }
+
+  /// Each client sends its next put when the last one has returned. The first second is not measured.
+  private func load(_ nodes: [WatchedProcess], put: @escaping @Sendable (Int, [UInt8]) async throws -> Void)
+    async throws -> Measurement
+  {
+    func run(for time: Nanoseconds) async throws -> [Double] {
+      let end = Instant.monotonic + time
+      return try await withThrowingTaskGroup { group in
+        for client in 0..<Self.clients {
+          group.addTask {
+            var latencies: [Double] = []
+            while case let begin = Instant.monotonic, begin < end, !isInterrupted() {
+              try await put(client, [107, 101, 121, 45, UInt8(client), UInt8(latencies.count % 16)])
+              latencies.append(Double((.monotonic - begin).count))
+            }
+            return latencies
+          }
+        }
+        return try await group.reduce([], +)
+      }
+    }
+    func serverCPU() -> Double { nodes.reduce(0) { $0 + ($1.usage?.cpuSeconds ?? 0) } }
+    _ = try await run(for: .seconds(1))
+    let (start, servers, own) = (Instant.monotonic, serverCPU(), Self.ownCPU)
+    let latencies = try await run(for: duration)
+    let (seconds, clientCPU) = ((.monotonic - start).seconds, Self.ownCPU - own)
+    return Measurement(
+      perSecond: Double(latencies.count) / seconds, latencies: latencies.sorted(),
+      serverCores: (serverCPU() - servers) / seconds,
+      clientCores: clientCPU / seconds)
+  }
+
+  private static var ownCPU: Double { ProcessUsage(getpid())?.cpuSeconds ?? 0 }
+
+  private static func tool(_ name: String) -> String? {
+    ProcessInfo.processInfo.environment["PATH"]?.split(separator: ":").map { "\($0)/\(name)" }.first {
+      access($0, X_OK) == 0
+    }
+  }
+}
+#endif

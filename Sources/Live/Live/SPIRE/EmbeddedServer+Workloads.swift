@@ -1,0 +1,103 @@
+#if Live
+import FaultlineCertificates
+import Foundation
+import GRPCCore
+import FaultlineIdentity
+import FaultlineLiveProtocol
+import SwiftProtobuf
+
+extension EmbeddedServer {
+  var workloadRoutes: RPCRouter<Transport> {
+    var router = RPCRouter<Transport>()
+    /// Sends a response at once, and another one whenever it would be different.
+    func watch<Response: Equatable>(
+      _ method: SPIREMethod<Empty, Response>,
+      _ respond:
+        @escaping @Sendable (inout EmbeddedAuthority.State, [RegistrationEntry], inout Response) throws -> Void
+    ) {
+      router.addStream(method) { [authority] request, send in
+        var last: Response?
+        while true {
+          let response = try authority.transact { state in
+            try Response.with { try respond(&state, state.entries(for: request.metadata), &$0) }
+          }
+          if exchange(&last, with: response) != response { try await send(response) }
+          try await Task.sleep(for: .milliseconds(250))
+        }
+      }
+    }
+
+    watch(WorkloadAPI.x509SVIDs) { state, entries, response in
+      let bundles = state.bundles(for: entries)
+      response.svids = try entries.map { entry in
+        let identity = try state.identity(for: entry)
+        return .with {
+          ($0.spiffeID, $0.hint, $0.bundle) = ("\(entry.id)", entry.hint, Data(bundles[0].x509Authorities.joined()))
+          ($0.x509Svid, $0.x509SvidKey) = (Data(identity.svid.chain.joined()), Data(identity.key))
+        }
+      }
+      for bundle in bundles.dropFirst() {
+        response.federatedBundles["\(bundle.trustDomain.id)"] = Data(bundle.x509Authorities.joined())
+      }
+      response.crl = try state.revocationLists().map { Data($0) }
+    }
+    watch(WorkloadAPI.x509Bundles) { state, entries, response in
+      for bundle in state.bundles(for: entries) {
+        response.bundles["\(bundle.trustDomain.id)"] = Data(bundle.x509Authorities.joined())
+      }
+      response.crl = try state.revocationLists().map { Data($0) }
+    }
+    watch(WorkloadAPI.jwtBundles) { state, entries, response in
+      for var bundle in state.bundles(for: entries) where !bundle.jwtAuthorities.isEmpty {
+        bundle.x509Authorities = []
+        response.bundles["\(bundle.trustDomain.id)"] = Data(try bundle.json())
+      }
+    }
+    router.add(WorkloadAPI.jwtSVIDs) { [authority] request, metadata, _ in
+      let (state, id) = try (authority.current, request.spiffeID.isEmpty ? nil : SPIFFEID(request.spiffeID))
+      var response = Workload_JWTSVIDResponse()
+      for entry in try state.entries(for: metadata) where entry.id == id ?? entry.id {
+        let token = try await state.token(for: entry.id, audience: request.audience, lifetime: entry.jwtLifetime)
+          .token
+        response.svids.append(.with { ($0.spiffeID, $0.svid, $0.hint) = ("\(entry.id)", token, entry.hint) })
+      }
+      guard !response.svids.isEmpty else {
+        throw RegistryError(.permissionDenied, "no entry grants the caller \(request.spiffeID)")
+      }
+      return response
+    }
+    router.add(WorkloadAPI.validateJWT) { [authority] request, metadata, _ in
+      let state = try authority.current
+      let svid = try await JWTSVID(
+        validating: request.svid, audience: request.audience,
+        trusting: state.bundles(for: state.entries(for: metadata)), at: state.now)
+      return try .with {
+        ($0.spiffeID, $0.claims) = (
+          "\(svid.id)", try .init(jsonUTF8Data: JWTSVID.payload(of: request.svid) ?? Data())
+        )
+      }
+    }
+    return router
+  }
+}
+
+extension EmbeddedAuthority.State {
+  /// The entries of a caller, of which there is at least one.
+  fileprivate func entries(for caller: Metadata) throws -> [RegistrationEntry] {
+    guard caller.first(WorkloadAPI.header) == "true" else {
+      throw RegistryError(.invalidArgument, "expected the header \(WorkloadAPI.header): true")
+    }
+    let entries = registry.entries(
+      of: try EmbeddedServer.agentID(in: settings.trustDomain), matching: caller.selectors, at: now)
+    guard !entries.isEmpty else {
+      throw RegistryError(.permissionDenied, "no entry matches the caller's selectors \(caller.selectors)")
+    }
+    return entries
+  }
+
+  /// The own bundle, followed by those that the entries federate with.
+  fileprivate func bundles(for entries: [RegistrationEntry]) -> [TrustBundle] {
+    [bundle] + Set(entries.flatMap(\.federatesWith)).sorted().compactMap { registry.federatedBundles[$0] }
+  }
+}
+#endif

@@ -1,0 +1,47 @@
+#if Live
+import FaultlineCertificates
+import Crypto
+import Foundation
+import SwiftASN1
+import X509
+
+/// The JSON of SPIRE's attestor `x509pop` (pkg/common/plugin/x509pop), for keys on P-256. The node signs the server's nonce
+/// followed by one of its own.
+struct ProofOfPossession: Codable {
+  struct Signature: Codable {
+    var nonce = Data((0..<32).map { _ in UInt8.random(in: 0...255) })
+    var r, s: Data?
+  }
+
+  enum CodingKeys: String, CodingKey {
+    case certificates, signature = "ecdsa_signature"
+  }
+
+  /// In the node's first message.
+  var certificates: [Data]?
+  /// In the challenge, and in the response.
+  var signature: Signature?
+
+  static func decode(_ json: Data) -> Self { (try? JSONDecoder().decode(Self.self, from: json)) ?? Self() }
+
+  func response(signedBy key: SigningKey) throws -> Self {
+    guard let challenge = signature?.nonce, challenge.count == 32 else {
+      throw LiveError(.invalidArgument, "the challenge is invalid")
+    }
+    var response = Signature()
+    let numbers = try key.key.signature(for: challenge + response.nonce).rawRepresentation
+    (response.r, response.s) = (numbers.prefix(32), numbers.suffix(32))
+    return Self(signature: response)
+  }
+
+  func answers(_ challenge: [UInt8], for certificate: [UInt8]) -> Bool {
+    guard let signature, signature.nonce.count == 32, let r = signature.r, let s = signature.s,
+      max(r.count, s.count) <= 32,
+      let key = try? P256.Signing.PublicKey(Certificate(derEncoded: certificate).publicKey)
+    else { return false }
+    let numbers = try? P256.Signing.ECDSASignature(
+      rawRepresentation: Data([r, s].flatMap { Data(count: 32 - $0.count) + $0 }))
+    return numbers.map { key.isValidSignature($0, for: challenge + Array(signature.nonce)) } ?? false
+  }
+}
+#endif

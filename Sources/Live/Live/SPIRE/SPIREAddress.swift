@@ -1,0 +1,130 @@
+#if Live
+import FaultlineCertificates
+import GRPCCore
+import GRPCNIOTransportHTTP2Posix
+import FaultlineIdentity
+import NIOCore
+import NIOSSL
+import Synchronization
+
+/// Where an API is served (SPIFFE Workload Endpoint, section 4).
+package enum SPIREAddress: Hashable, Sendable, CustomStringConvertible {
+  case unix(path: String)
+  case tcp(Address)
+
+  /// Reads `unix:///absolute/path`, `tcp://host:port`, or a path.
+  package init(_ text: String) throws(LiveError) {
+    if text.hasPrefix("tcp://"), let address = Address(String(text.dropFirst(6))) {
+      self = .tcp(address)
+    } else if let path = text.wholeMatch(of: /(?:unix:(?:\/\/)?+(?=\/))?([^:?#]+)/)?.1, path.utf8.count < 108 {
+      self = .unix(path: String(path))
+    } else {
+      throw LiveError(
+        .invalidArgument, "found '\(text)'; expected tcp://HOST:PORT, unix:///PATH or a path, of at most 107 bytes")
+    }
+  }
+
+  package var description: String {
+    switch self {
+    case .unix(let path): path.hasPrefix("/") ? "unix://" + path : path
+    case .tcp(let address): "tcp://\(address)"
+    }
+  }
+
+  var target: any ResolvableTarget {
+    switch self {
+    case .unix(let path): .unixDomainSocket(path: path, authority: "localhost")
+    case .tcp(let address): .dns(host: address.host, port: address.port)
+    }
+  }
+}
+
+/// An X.509-SVID with its private key. Printing or dumping it shows only the ID.
+public struct X509Identity: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
+  /// The certificates.
+  public let svid: X509SVID
+  /// The secret, in PKCS #8.
+  public let key: [UInt8]
+
+  /// The key has to be that of the leaf.
+  public init(_ svid: X509SVID, key: [UInt8]) { (self.svid, self.key) = (svid, key) }
+
+  public var description: String { "\(svid.id)" }
+  /// Hides the key from `dump`.
+  public var customMirror: Mirror { Mirror(self, children: ["id": svid.id]) }
+
+  /// The settings of a server that asks for a certificate of the client.
+  func tls(trusting roots: [[UInt8]]) throws -> TLSConfiguration {
+    var tls = try TLSConfiguration.makeServerConfigurationWithMTLS(
+      certificateChain: svid.chain.map { .certificate(try NIOSSLCertificate(bytes: $0, format: .der)) },
+      privateKey: .privateKey(NIOSSLPrivateKey(bytes: key, format: .der)),
+      trustRoots: .certificates(roots.map { try NIOSSLCertificate(bytes: $0, format: .der) }))
+    tls.minimumTLSVersion = .tlsv12
+    return tls
+  }
+}
+
+/// The intermediate certificates of the latest chains that were valid. After a handshake, the TLS library only gives the leaf.
+final class KnownIntermediates: Sendable {
+  private let certificates = Mutex<[[UInt8]]>([])
+
+  var all: [[UInt8]] { certificates.withLock { $0 } }
+
+  func add(_ new: some Collection<[UInt8]>) {
+    certificates.withLock { known in
+      known = (known.filter { !new.contains($0) } + new).suffix(Validator.chainLimit - 1)
+    }
+  }
+}
+
+/// Judges the SVIDs of peers in TLS handshakes, in place of the TLS library. An SVID is revoked only if one of the CRLs says so.
+struct PeerCheck: Sendable {
+  private let validator: Validator
+  private let evidence: RevocationEvidence
+
+  private let intermediates: KnownIntermediates
+
+  init(trusting bundles: [TrustBundle], crls: [[UInt8]] = [], _ intermediates: KnownIntermediates = .init()) throws
+  {
+    self.intermediates = intermediates
+    (validator, evidence) = (
+      try Validator(trusting: bundles, revocation: .softFail), RevocationEvidence(crls: crls)
+    )
+  }
+
+  /// Judges a peer after its handshake.
+  ///
+  /// - Parameter server: the ID that a server must have; nil to judge a client.
+  func check(leaf: NIOSSLCertificate, server: SPIFFEID?) throws {
+    _ = try validate([leaf.toDERBytes()] + intermediates.all, server: server)
+  }
+
+  private func check(_ chain: [NIOSSLCertificate], server: SPIFFEID?) throws {
+    intermediates.add(try validate(chain.map { try $0.toDERBytes() }, server: server).path.dropFirst().dropLast())
+  }
+
+  private func validate(_ chain: [[UInt8]], server: SPIFFEID?) throws -> FaultlineCertificates.ValidatedChain {
+    var validator = validator
+    validator.purpose = server == nil ? .client : .server
+    return try validator.validate(chain, expecting: server.map { [$0] }, evidence: evidence, at: .current)
+  }
+
+  @Sendable func judgeClient(_ chain: [NIOSSLCertificate], _ result: EventLoopPromise<NIOSSLVerificationResult>) {
+    result.succeed((try? check(chain, server: nil)) == nil ? .failed : .certificateVerified)
+  }
+
+  func security(towards server: SPIFFEID, as identity: X509Identity?)
+    -> HTTP2ClientTransport.Posix.TransportSecurity
+  {
+    .tls { tls in
+      tls.certificateChain = identity?.svid.chain.map { .bytes($0, format: .der) } ?? []
+      tls.privateKey = identity.map { .bytes($0.key, format: .der) }
+      (tls.serverCertificateVerification, tls.trustRoots) = (.noHostnameVerification, .certificates([]))
+      tls.customVerificationCallback = { chain, result in
+        result.succeed(
+          (try? check(chain, server: server)) == nil ? .failed : .certificateVerified(VerificationMetadata(nil)))
+      }
+    }
+  }
+}
+#endif

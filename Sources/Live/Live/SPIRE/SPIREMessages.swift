@@ -1,0 +1,163 @@
+#if Live
+import FaultlineCertificates
+import Foundation
+import GRPCCore
+import FaultlineIdentity
+import FaultlineLiveHost
+import FaultlineLiveProtocol
+import FaultlinePrimitives
+import SwiftProtobuf
+
+// Conversions between the values of `Identity` and the messages of the SPIRE Server API.
+
+extension SPIFFEID {
+  init(_ message: Spire_SPIFFEID) throws { try self.init(TrustDomain(message.trustDomain), path: message.path) }
+  var message: Spire_SPIFFEID { .with { ($0.trustDomain, $0.path) = ("\(trustDomain)", path) } }
+}
+
+extension TrustDomain {
+  /// The APIs name a trust domain either by its name or by its ID.
+  init(nameOrID text: String) throws { self = try (try? SPIFFEID(text).trustDomain) ?? TrustDomain(text) }
+}
+
+extension Spire_EntryMask {
+  static let all = with {
+    ($0.spiffeID, $0.parentID, $0.selectors, $0.x509SvidTtl, $0.jwtSvidTtl) = (true, true, true, true, true)
+    ($0.federatesWith, $0.admin, $0.expiresAt, $0.dnsNames, $0.hint) = (true, true, true, true, true)
+  }
+}
+
+extension RegistrationEntry {
+  init(_ message: Spire_Entry) throws {
+    try self.init(id: SPIFFEID(message.spiffeID), parent: SPIFFEID(message.parentID), selectors: [])
+    (name, revision) = (message.id, message.revisionNumber)
+    try take(.all, from: message)
+  }
+
+  mutating func take(_ mask: Spire_EntryMask, from message: Spire_Entry) throws {
+    if mask.spiffeID { id = try SPIFFEID(message.spiffeID) }
+    if mask.parentID { parent = try SPIFFEID(message.parentID) }
+    if mask.selectors { selectors = try message.selectors.map { try WorkloadSelector("\($0.type):\($0.value)") } }
+    if mask.x509SvidTtl { x509Lifetime = message.x509SvidTtl }
+    if mask.jwtSvidTtl { jwtLifetime = message.jwtSvidTtl }
+    if mask.federatesWith { federatesWith = try message.federatesWith.map(TrustDomain.init(nameOrID:)) }
+    if mask.admin { isAdmin = message.admin }
+    if mask.expiresAt { expiry = message.expiresAt }
+    if mask.dnsNames { dnsNames = message.dnsNames }
+    if mask.hint { hint = message.hint }
+  }
+
+  var message: Spire_Entry {
+    .with {
+      ($0.id, $0.spiffeID, $0.parentID, $0.revisionNumber) = (name, id.message, parent.message, revision)
+      ($0.x509SvidTtl, $0.jwtSvidTtl, $0.admin, $0.expiresAt) = (x509Lifetime, jwtLifetime, isAdmin, expiry)
+      ($0.federatesWith, $0.dnsNames, $0.hint) = (federatesWith.map(\.description), dnsNames, hint)
+      $0.selectors = selectors.map { selector in .with { ($0.type, $0.value) = (selector.type, selector.value) } }
+    }
+  }
+}
+
+extension AttestedAgent {
+  init(_ message: Spire_Agent) throws {
+    self.init(id: try SPIFFEID(message.id), method: message.attestationType, isBanned: message.banned)
+  }
+
+  var message: Spire_Agent {
+    .with {
+      ($0.id, $0.attestationType, $0.banned, $0.canReattest) = (id.message, method, isBanned, method == "x509pop")
+    }
+  }
+}
+
+extension X509SVID {
+  init(_ message: Spire_X509SVID) throws { try self.init(unverified: message.certChain.map(Array.init)) }
+  var message: Spire_X509SVID {
+    .with { ($0.id, $0.expiresAt, $0.certChain) = (id.message, validity.notAfter, chain.map { Data($0) }) }
+  }
+}
+
+extension TrustBundle {
+  init(_ message: Spire_Bundle) throws {
+    self.init(
+      try TrustDomain(nameOrID: message.trustDomain),
+      x509Authorities: message.x509Authorities.map { Array($0.asn1) },
+      jwtAuthorities: Dictionary(message.jwtAuthorities.map { ($0.keyID, Array($0.publicKey)) }) { $1 },
+      sequence: message.sequenceNumber, refreshHint: message.refreshHint)
+  }
+
+  var message: Spire_Bundle {
+    .with {
+      ($0.trustDomain, $0.sequenceNumber, $0.refreshHint) = ("\(trustDomain)", sequence, refreshHint)
+      $0.x509Authorities = x509Authorities.map { der in .with { $0.asn1 = Data(der) } }
+      $0.jwtAuthorities = jwtAuthorities.sorted { $0.key < $1.key }.map { name, der in
+        .with { ($0.keyID, $0.publicKey) = (name, Data(der)) }
+      }
+    }
+  }
+}
+
+extension FederationRelationship {
+  init(_ message: Spire_FederationRelationship) throws {
+    try self.init(
+      TrustDomain(nameOrID: message.trustDomain), endpoint: message.bundleEndpointURL,
+      endpointID: message.hasHTTPSSpiffe ? SPIFFEID(message.httpsSpiffe.endpointSpiffeID) : nil)
+  }
+
+  var message: Spire_FederationRelationship {
+    .with {
+      ($0.trustDomain, $0.bundleEndpointURL) = ("\(trustDomain)", endpoint)
+      if let endpointID { $0.httpsSpiffe.endpointSpiffeID = "\(endpointID)" } else { $0.httpsWeb = .init() }
+    }
+  }
+}
+
+extension Spire_Status {
+  /// The outcome of one item of a batch.
+  init(of change: () throws -> Void) {
+    self.init()
+    do {
+      try change()
+      message = "OK"
+    } catch { (code, message) = (Int32(RPCError(refusing: error).code.rawValue), "\(error)") }
+  }
+
+  func result<Value>(_ value: @autoclosure () throws -> Value) rethrows -> Result<Value, RegistryError> {
+    code == 0 ? .success(try value()) : .failure(RegistryError(.init(rawValue: code) ?? .unknown, message))
+  }
+}
+
+extension RPCError {
+  /// The status with which the embedded server answers if serving a call has thrown an error.
+  init(refusing error: any Error) {
+    switch error {
+    case let error as RPCError: self = error
+    case let error as RegistryError:
+      self.init(
+        code: Status.Code(rawValue: Int(error.code.rawValue)).flatMap(Code.init) ?? .unknown,
+        message: error.description)
+    default: self.init(code: error is StorageError ? .internalError : .invalidArgument, message: "\(error)")
+    }
+  }
+}
+
+extension LiveError {
+  /// Why a call of one of the two APIs has failed.
+  init(_ error: any Error, from server: SPIREAddress) {
+    let code: Code =
+      switch (error as? RPCError)?.code {
+      case .invalidArgument?, .notFound?, .unimplemented?, nil: .invalidArgument
+      case .alreadyExists?, .failedPrecondition?: .conflict
+      case .permissionDenied?: .permissionDenied
+      case .unauthenticated?: .unauthenticated
+      case .deadlineExceeded?: .deadlineExceeded
+      default: .unavailable
+      }
+    self.init(code, "\(server): \(LiveError(error).message)")
+  }
+}
+
+extension UnixTime {
+  /// The reading of this machine's clock.
+  package static var current: UnixTime { Instant.wall.nanoseconds / 1_000_000_000 }
+}
+#endif

@@ -1,0 +1,191 @@
+#if Live
+import FaultlineExperiments
+import Foundation
+import FaultlineLanguage
+import FaultlineLiveHost
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+
+/// Runs jobs in the order of their submission, each as a process of this program with a folder of its own.
+package actor JobQueue {
+  struct Submission: Decodable {
+    let scenario: String
+    let kind: Job.Kind?
+    let seeds: String?
+  }
+
+  /// If it is set, this program has the commands of the simulator. The workers of a sweep inherit it.
+  package static let simulatorVariable = "FAULTLINE_LIVE_SIMULATES"
+
+  let folder: String
+  private let store: JobStore
+  private let workers, capacity: Int
+  private let timeLimit: Nanoseconds
+  private var running: [Int64: (job: Job, process: WatchedProcess)] = [:]
+  private var isStopping = false
+  /// The number of submissions that are being checked, and its limit.
+  private var checks = 0
+  private static let mostChecks = 32
+
+  /// - Parameter capacity: the maximum number of jobs that wait.
+  package init(folder: String, workers: Int, capacity: Int, timeLimit: Nanoseconds) throws {
+    _ = try Folder(creating: folder + "/jobs")
+    (self.folder, self.workers, self.capacity, self.timeLimit) = (folder + "/jobs", workers, capacity, timeLimit)
+    store = try JobStore(path: folder + "/jobs.sqlite")
+  }
+
+  func jobs(before id: Int64 = .max) throws -> [Job] {
+    try store.jobs(before: id).map { running[$0.id ?? 0]?.job ?? $0 }
+  }
+  func job(_ id: Int64) throws -> Job? { try running[id]?.job ?? store.job(id) }
+
+  func submit(_ submission: Submission) async throws -> Job {
+    guard checks < Self.mostChecks else {
+      throw LiveError(.overloaded, "\(Self.mostChecks) submissions are being checked already; try again later")
+    }
+    checks += 1
+    defer { checks -= 1 }
+    // A large grid takes many seconds to read. A thread of its own holds up neither this actor nor other tasks.
+    let job = try await withCheckedThrowingContinuation { continuation in
+      Thread.detachNewThread { continuation.resume(with: Result { try Self.check(submission) }) }
+    }
+    guard try store.queued().count < capacity else {
+      throw LiveError(.overloaded, "\(capacity) jobs wait already; try again later")
+    }
+    let added = try store.add(job, scenario: submission.scenario)
+    try startJobs()
+    return added
+  }
+
+  /// A submission must not be able to run programs or to read files of the service's machine.
+  private static func check(_ submission: Submission) throws -> Job {
+    let (kind, file) = (submission.kind ?? .run, "scenario")
+    if let seeds = submission.seeds,
+      seeds.wholeMatch(of: kind == .sweep ? /[0-9]{1,19}\.\.[0-9]{1,19}/ : /[0-9]{1,19}/) == nil
+    {
+      throw LiveError(
+        .invalidArgument, "seeds: expected \(kind == .sweep ? "a range such as 1..100" : "one number")")
+    }
+    do throws(ScenarioError) {
+      let text = try SourceText.checked(bytes: submission.scenario.utf8, file: file)
+      if case .map(let entries)? = try YAMLTree.read(text: text, file: file)?.content,
+        let entry = entries.first(where: { $0.key == "extends" })
+      {
+        throw ScenarioError(
+          at: entry.place, "the service reads no other files; expected a scenario without `extends`")
+      }
+      var runsPrograms = false
+      let scenario = try ScenarioReader.read(
+        text: text, file: file,
+        takePoint: { runsPrograms = runsPrograms || $0.cluster.program.kind.usesRealProcesses })
+      guard !runsPrograms, !scenario.cluster.program.kind.usesRealProcesses else {
+        throw ScenarioError(
+          at: Place(file: file), "the service runs no external programs or servers; expected a built-in program")
+      }
+      if kind == .live { _ = try LiveScenario(scenario, file: file, seed: nil) }
+      return Job(name: scenario.name, kind: kind, seeds: submission.seeds)
+    } catch {
+      throw LiveError(.invalidArgument, "\(error)")
+    }
+  }
+
+  /// - Returns: nil if there is no such job.
+  func cancel(_ id: Int64, as state: Job.State = .canceled) throws -> Job? {
+    guard var job = try job(id) else { return nil }
+    guard job.state == .queued || job.state == .running else {
+      throw LiveError(.conflict, "the job has ended already")
+    }
+    job.state = state
+    try store.update(job)
+    running[id]?.job = job
+    if let process = running[id]?.process {
+      process.signal(SIGTERM)
+      DispatchQueue.global().asyncAfter(deadline: .now() + 5) { process.signal(SIGKILL) }
+    }
+    return job
+  }
+
+  /// The running jobs stay so in the database, and the next service starts them again.
+  func stop() {
+    isStopping = true
+    for (job, process) in running.values {
+      var job = job
+      job.attempts -= 1
+      try? store.update(job)
+      process.end()
+    }
+  }
+
+  func startJobs() throws {
+    while !isStopping, running.count < workers, var job = try store.queued().first, let id = job.id {
+      (job.state, job.attempts) = (.running, job.attempts + 1)
+      try store.update(job)
+      do { running[id] = (job, try start(job, id)) } catch {
+        log("job_failed", ["job": id, "reason": "\(error)"])
+        job.state = .failed
+        try store.update(job)
+      }
+    }
+  }
+
+  private func start(_ job: Job, _ id: Int64) throws -> WatchedProcess {
+    let path = "\(folder)/\(id)"
+    try Folder(creating: path).replace("scenario.yaml", with: Array(store.scenario(of: id).utf8))
+    try Folder(creating: path).replace("output.txt", with: [])
+    let output = try FileHandle(forWritingTo: URL(fileURLWithPath: path + "/output.txt"))
+    let seeds = job.seeds.map { [job.kind == .sweep ? "--seeds" : "--seed", $0] } ?? []
+    let timer = Task {
+      try await Task.sleep(for: timeLimit.duration)
+      try? output.write(contentsOf: Data("The job was stopped at the service's time limit.\n".utf8))
+      _ = try cancel(id, as: .failed)
+    }
+    // A sweep that was interrupted continues with the seeds that its folder lacks.
+    return try WatchedProcess(
+      [
+        WatchedProcess.program, job.kind == .sweep ? "sweep" : "run", path + "/scenario.yaml", "--out",
+        path + "/results",
+      ] + seeds,
+      environment: [
+        Self.simulatorVariable: job.kind == .live ? nil : "1", "FAULTLINE_PROGRESS": "1",
+        "FAULTLINE_COMMAND": "./faultline",
+      ]
+    ) { line in
+      if let found = line.wholeMatch(of: /progress: ([0-9]+)/), let percent = Int(found.output.1) {
+        Task { await self.reach(percent, id) }
+      } else {
+        try? output.write(contentsOf: Data((line + "\n").utf8))
+      }
+    } ended: { status in
+      timer.cancel()
+      if job.kind == .sweep, status != nil {
+        _ = try? ChildProcess(
+          [WatchedProcess.program, "report", path + "/results"], errors: .kept,
+          environment: [Self.simulatorVariable: "1"]
+        ).wait(within: 600)
+      }
+      Task { try await self.finish(id, status) }
+    }
+  }
+
+  private func reach(_ percent: Int, _ id: Int64) {
+    if let before = running[id]?.job.percent { running[id]?.job.percent = max(before, percent) }
+  }
+
+  private func finish(_ id: Int64, _ status: Int32?) throws {
+    guard !isStopping, var job = running.removeValue(forKey: id)?.job else { return }
+    if job.state == .running {
+      job.verdict =
+        [Verdict.pass, .violation, .inconclusive, .nondeterminism].first { $0.exitCode == status }?.rawValue
+      (job.state, job.percent) = job.verdict == nil ? (.failed, job.percent) : (.finished, 100)
+    }
+    // The page of a sweep is above those of its failures.
+    let pages = (try? FileManager.default.subpathsOfDirectory(atPath: "\(folder)/\(id)"))?.filter {
+      $0.hasSuffix("/report.html")
+    }
+    job.page = pages?.min { $0.count < $1.count }.map { "/files/\(id)/\($0)" }
+    try store.update(job)
+    try startJobs()
+  }
+}
+#endif

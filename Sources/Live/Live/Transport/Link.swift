@@ -1,0 +1,185 @@
+#if Live
+import FaultlineLiveHost
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineRaftKVProgram
+import Synchronization
+
+/// Sends the messages of one lane to one node. It connects on demand, and reports failures as the simulated network does:
+/// `undelivered` for a message that certainly has not left, and `connectionClosed` if messages may be lost.
+final class Link: Sendable {
+  private enum Phase { case idle, connecting, open, resting }
+
+  private struct State {
+    var header: Batch.Header
+    var phase = Phase.idle
+    var queue: [Batch.Item] = []
+    var queuedBytes = 0
+    var needsEmptyBatch = false
+    var unacknowledged = 0
+    /// When the last acknowledgment came, or the wait for one began.
+    var progressAt = Instant.zero
+    var sentAt = Instant.zero
+    var wakeUp: AsyncStream<Void>.Continuation?
+    var failure: LiveError?
+  }
+
+  private static let queueLimit = 32 << 20
+  private static let batchSize = 1 << 20
+  /// How often a busy stream of entries, and any other link, sends an empty batch to get an acknowledgment.
+  private static let probeInterval = Nanoseconds.milliseconds(20)
+  private static let keepAlive = Nanoseconds.seconds(1)
+
+  private let state: Mutex<State>
+  private let demand = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+  private let host: RealHost<RaftKV>
+  private let access: ClusterAccess
+  private let credentials: Credentials
+  private let peer: Endpoint
+  private let patience: Nanoseconds?
+  private let compresses: Bool
+
+  /// - Parameter patience: as in `Connection.exchange`.
+  init(
+    _ header: Batch.Header, _ host: RealHost<RaftKV>, _ access: ClusterAccess, _ credentials: Credentials,
+    patience: Nanoseconds? = nil, compresses: Bool = false
+  ) {
+    state = Mutex(State(header: header))
+    (self.host, self.access, self.credentials, peer) = (host, access, credentials, Endpoint(header.to))
+    (self.patience, self.compresses) = (patience, compresses)
+  }
+
+  /// Why the last connection has failed; nil if one has been opened since.
+  var failure: LiveError? { state.withLock { $0.failure } }
+
+  /// Whether messages are on their way, and the link has made progress within this time.
+  func isFlowing(within time: Nanoseconds) -> Bool {
+    state.withLock {
+      $0.unacknowledged > 0 ? .monotonic - $0.progressAt < time : !$0.queue.isEmpty || .monotonic - $0.sentAt < time
+    }
+  }
+
+  /// Queues a message, which leaves after the next `flush`.
+  func add(_ item: Batch.Item) {
+    let isQueued = state.withLock { state in
+      guard state.phase != .resting, state.queuedBytes < Self.queueLimit else { return false }
+      state.queue.append(item)
+      state.queuedBytes += item.message.wireSize
+      return true
+    }
+    if !isQueued { host.give(.undelivered(item.message, to: peer)) }
+  }
+
+  /// - Parameter connects: whether to connect even if there is nothing to send.
+  func flush(connects: Bool = false) {
+    state.withLock { $0.queue.isEmpty && !connects ? nil : $0.phase == .idle ? demand.continuation : $0.wakeUp }?
+      .yield()
+  }
+
+  /// Runs until the task is canceled.
+  func run() async {
+    let backoff = Backoff(
+      initial: .milliseconds(10), factorThousandths: 2_000, longest: access.maxBackoff, jitter: Ratio(1, 2))
+    var failures: UInt32 = 0
+    for await _ in demand.stream {
+      var failure = LiveError(.connectionLost, "the node has closed the connection")
+      do { try await connect() } catch { failure = LiveError(error) }
+      let (wasOpen, unsent) = state.withLock { state in
+        // A connection that has worked is replaced at once.
+        let wasOpen = state.phase == .open
+        (state.phase, state.failure) = (wasOpen ? .idle : .resting, failure)
+        (state.wakeUp, state.queuedBytes, state.unacknowledged) = (nil, 0, 0)
+        return (wasOpen, exchange(&state.queue, with: []))
+      }
+      host.give(
+        unsent.map { (.undelivered($0.message, to: peer), $0.context) }
+          + (wasOpen ? [(.connectionClosed(peer), nil)] : []))
+      failures = wasOpen ? 0 : min(failures + 1, 64)
+      guard failures > 0 else { continue }
+      try? await Task.sleep(for: backoff.pause(after: failures - 1).sample().duration)
+      state.withLock { $0.phase = .idle }
+    }
+  }
+
+  private func connect() async throws {
+    let (signals, wakeUp) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    // No message leaves before an empty batch is acknowledged. Until then, a failure certainly means that none has arrived.
+    state.withLock {
+      ($0.phase, $0.needsEmptyBatch, $0.progressAt, $0.wakeUp) = (.connecting, true, .monotonic, wakeUp)
+    }
+    wakeUp.yield()
+    let connection = try access.connect(to: peer.host, credentials)
+    let produce: Connection.Producer = { [self] write in
+      for await _ in signals {
+        while !Task.isCancelled, let batch = nextBatch() { try await write(batch.encoded(compresses: compresses)) }
+      }
+    }
+    defer { connection.close() }
+    try await race(
+      { [self] in try await connection.exchange(patience: patience, produce, receive: receive) }, watch)
+  }
+
+  private func nextBatch() -> Batch? {
+    state.withLock { state in
+      var items: [Batch.Item] = []
+      if !exchange(&state.needsEmptyBatch, with: false) {
+        guard state.phase == .open, !state.queue.isEmpty else { return nil }
+        let rest = state.queuedBytes - Self.batchSize
+        for item in state.queue.prefix(Batch.mostItems) where state.queuedBytes > rest {
+          items.append(item)
+          state.queuedBytes -= item.message.wireSize
+        }
+        state.queue.removeFirst(items.count)
+        state.sentAt = .monotonic
+        state.needsEmptyBatch =
+          access.transport == .grpc && state.header.lane == .entries && state.unacknowledged == 0
+          && state.sentAt - state.progressAt > Self.probeInterval
+      }
+      // Each HTTP request has a response, which to a peer is an acknowledgment.
+      if items.isEmpty || patience == nil && access.transport != .grpc {
+        if state.unacknowledged == 0 { state.progressAt = .monotonic }
+        state.unacknowledged += 1
+      }
+      state.header.sequence += 1
+      return Batch(state.header, items)
+    }
+  }
+
+  private func receive(_ bytes: [UInt8]) throws {
+    let items = try Batch(bytes, limit: NodeConfiguration.batchLimit).items
+    if patience != nil, !items.isEmpty { return host.give(items.map { (.message($0.message, from: peer), nil) }) }
+    let hasOpened = state.withLock { state in
+      (state.unacknowledged, state.progressAt, state.failure) = (max(0, state.unacknowledged - 1), .monotonic, nil)
+      return exchange(&state.phase, with: .open) != .open
+    }
+    if hasOpened { flush() }
+  }
+
+  /// Finds connections whose other end is gone without a reset.
+  private func watch() async throws {
+    while true {
+      try await Task.sleep(for: min(.milliseconds(500), access.connectionTimeout / 4).duration)
+      try state.withLock { state in
+        let (silence, isWaiting) = (
+          .monotonic - state.progressAt, state.unacknowledged > 0 || state.needsEmptyBatch
+        )
+        if isWaiting, silence > access.connectionTimeout {
+          throw LiveError(
+            .connectionLost, "no answer within \(HumanFormat.duration(access.connectionTimeout.count))")
+        }
+        guard !isWaiting, silence > Self.keepAlive else { return }
+        (state.needsEmptyBatch, state.progressAt) = (true, .monotonic)
+        state.wakeUp?.yield()
+      }
+    }
+  }
+}
+
+extension Distribution {
+  /// A random value, for decisions that are not part of a program.
+  func sample() -> Nanoseconds {
+    Choices(seed: .random(in: 0 ... .max)).choose(Purpose(0, "live"), Entities(0), 0, from: self)
+  }
+}
+#endif

@@ -1,0 +1,95 @@
+#if Live
+import GRPCCore
+import FaultlineTelemetry
+
+/// Why a call has failed.
+public struct LiveError: Error, Codable, CustomStringConvertible {
+  /// A write was certainly not applied, unless the code is `deadlineExceeded` or `connectionLost`.
+  public enum Code: String, Codable, CaseIterable, Sendable {
+    case invalidArgument = "invalid_argument"
+    case unauthenticated
+    case permissionDenied = "permission_denied"
+    case tooLarge = "too_large"
+    /// Another node should be asked: the one in `leader`.
+    case notLeader = "not_leader"
+    /// There is no leader, or it cannot be reached.
+    case unavailable
+    case overloaded
+    /// The session was closed. An earlier attempt of the same write may have been applied.
+    case sessionExpired = "session_expired"
+    /// The cluster's state does not allow this command.
+    case conflict
+    case deadlineExceeded = "deadline_exceeded"
+    case connectionLost = "connection_lost"
+
+    var statuses: (http: Int, grpc: RPCError.Code) {
+      switch self {
+      case .invalidArgument: (400, .invalidArgument)
+      case .unauthenticated: (401, .unauthenticated)
+      case .permissionDenied: (403, .permissionDenied)
+      case .tooLarge: (413, .resourceExhausted)
+      case .notLeader: (307, .failedPrecondition)
+      case .unavailable: (503, .unavailable)
+      case .overloaded: (429, .resourceExhausted)
+      case .sessionExpired: (410, .aborted)
+      case .conflict: (409, .failedPrecondition)
+      case .deadlineExceeded: (504, .deadlineExceeded)
+      case .connectionLost: (502, .unknown)
+      }
+    }
+
+    var label: StaticText { Self.labels[self] ?? "" }
+    private static let labels = Dictionary(
+      uniqueKeysWithValues: allCases.map { ($0, StaticText(keeping: $0.rawValue)) })
+  }
+
+  /// The kind of failure.
+  public let code: Code
+  /// A sentence for people.
+  public let message: String
+  /// The name of the leader, for `notLeader`.
+  public let leader: String?
+
+  public var description: String { message }
+
+  package init(_ code: Code, _ message: String, leader: String? = nil) {
+    (self.code, self.message, self.leader) = (code, message, leader)
+  }
+
+  /// Any error of a call. Those of the libraries are about the connection.
+  init(_ error: any Error) {
+    if let error = error as? LiveError {
+      self = error
+    } else if let error = error as? RPCError, let code = error.metadata.first("faultline-error").flatMap(Code.init)
+    {
+      self.init(code, error.message, leader: error.metadata.first("faultline-leader"))
+    } else if let cause = (error as? RPCError)?.cause {
+      self.init(cause)
+    } else {
+      let text = (error as? RPCError)?.message ?? "\(error)"
+      self.init(.connectionLost, Self.causes.first { text.contains($0.key) }?.value ?? String(text.prefix(300)))
+    }
+  }
+
+  /// The libraries wrap their errors in private types, so only the texts tell the cause.
+  private static let causes: KeyValuePairs = [
+    "onnection refused": "connection refused",
+    "CERTIFICATE_VERIFY_FAILED":
+      "its certificate has expired, is revoked, has another ID, or is not from a trusted authority",
+    "No such file or directory": "there is no such socket",
+    "failedToValidateHostname": "its certificate has another name", "_ALERT_": "it has refused this certificate",
+    "WRONG_VERSION_NUMBER": "it does not use TLS",
+    "connection preface": "it has closed the connection at once; check that both sides have the same `tls`",
+  ]
+
+  var rpcError: RPCError {
+    var metadata: Metadata = ["faultline-error": .string(code.rawValue)]
+    if let leader { metadata.addString(leader, forKey: "faultline-leader") }
+    return RPCError(code: code.statuses.grpc, message: message, metadata: metadata)
+  }
+}
+
+extension Metadata {
+  func first(_ key: String) -> String? { self[stringValues: key].first { _ in true } }
+}
+#endif

@@ -1,0 +1,116 @@
+import FaultlineCompression
+import FaultlineNode
+import FaultlinePrimitives
+import Foundation
+
+/// The files of a program on a real disk. A file is either a log that is appended to, or one record that is replaced.
+///
+///     lock           held while a process uses the directory
+///     starts         how often it was opened
+///     files/N-*.wal  the log with the number N
+///     files/N.record the record with the number N
+///     files/intact   the numbers of the records; missing if all files were lost and the program has not stored that yet
+///
+/// One thread at a time may use it.
+package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable {
+  package enum Operation: Sendable {
+    case append(Record, FileID)
+    case truncate(FileID, keeping: Int)
+    case discard(FileID, before: Int)
+    case replace(FileID, Record)
+  }
+
+  private let lock: File
+  private let root, files: Folder
+  private var logs: [SegmentedLog] = []
+  private var intact: [UInt8]?
+  /// After a failed `fsync` the kernel may report later ones as successful although the data is gone (Rebello et al., "Can
+  /// Applications Recover from fsync Failures?", 2020). So the first failure is final.
+  private var failure: StorageError?
+
+  /// Prepares a directory for a process that has never run. A directory that was prepared before stays as it is.
+  package static func create(_ path: String) throws(StorageError) {
+    let root = try Folder(creating: path)
+    guard try root.read("starts") == nil else { return }
+    try Folder(creating: root["files"]).replace("intact", with: [])
+    try root.replace("starts", with: Array("0\n".utf8))
+  }
+
+  package static func exists(_ path: String) -> Bool { access(path + "/starts", F_OK) == 0 }
+
+  package init(locking path: String) throws(StorageError) {
+    lock = try File(path + "/lock")
+    guard lock.lock() else { throw StorageError(path, "another process uses this data directory") }
+    root = try Folder(creating: path)
+    files = try Folder(creating: root["files"])
+  }
+
+  /// A small file of the host itself.
+  package func text(_ name: String) throws -> String? {
+    try root.read(name).map { String(decoding: $0, as: UTF8.self) }
+  }
+  package func store(_ text: String, as name: String) throws { try root.replace(name, with: Array(text.utf8)) }
+
+  /// Counts a start, and reads all files. It is called once, before `commit`.
+  package func recover(segmentSize: Int = 16 << 20) throws -> Recovered<Record> {
+    guard let starts = try text("starts").flatMap({ UInt64($0.dropLast()) }), starts < 4_000_000 else {
+      throw StorageError(root["starts"], "the file is missing or damaged; expected the number of earlier starts")
+    }
+    try store("\(starts + 1)\n", as: "starts")
+    // A killed process may have renamed a file without syncing the folder.
+    try files.sync()
+    intact = try files.read("intact")
+    let stored = try (0..<StepLimits.files).map { number in
+      var records = ContiguousArray<Record>()
+      func take(_ bytes: [UInt8]) throws {
+        var reader = WireReader(bytes)
+        do { records.append(try Record.decode(from: &reader)) } catch {
+          throw StorageError(files.path, "a record of file \(number) has an unknown format (\(error))")
+        }
+      }
+      let log = try SegmentedLog("\(number)", in: files, segmentSize: segmentSize, take: take)
+      logs.append(log)
+      guard let frame = try files.read("\(number).record") else {
+        return StoredFile(
+          records, from: log.first, endsInDamage: log.isDamaged || intact?.contains(UInt8(number)) == true)
+      }
+      try (try? Frame.unwrap(frame, as: "FLWR", limit: frame.count)).map(take)
+      return StoredFile(records, from: 0, endsInDamage: records.isEmpty)
+    }
+    return Recovered(files: stored, restarts: starts, isNewDisk: intact == nil)
+  }
+
+  /// The size of the torn writes that `recover` has removed.
+  package var tornBytes: Int { logs.reduce(0) { $0 + $1.tornBytes } }
+
+  /// Carries out the operations in order, and returns when all are durable.
+  package func commit(_ operations: [Operation]) throws(StorageError) {
+    if let failure { throw failure }
+    var records = intact ?? []
+    do {
+      for operation in operations {
+        switch operation {
+        case .append(let record, let file): try logs[Int(file.rawValue)].append(Self.bytes(of: record))
+        case .truncate(let file, let position): try logs[Int(file.rawValue)].truncate(keeping: position)
+        case .discard(let file, let position): try logs[Int(file.rawValue)].discard(before: position)
+        case .replace(let file, let record):
+          if !records.contains(file.rawValue) { records.append(file.rawValue) }
+          precondition(logs[Int(file.rawValue)].end == 0, "a file is either appended to or replaced")
+          try files.replace(
+            "\(file.rawValue).record", with: Frame.wrap(Self.bytes(of: record), as: "FLWR", level: 0))
+        }
+      }
+      for log in logs { try log.sync() }
+      if exchange(&intact, with: records) != records { try files.replace("intact", with: records) }
+    } catch {
+      failure = error
+      throw error
+    }
+  }
+
+  private static func bytes(of record: Record) -> [UInt8] {
+    var writer = WireWriter(capacity: record.storedSize + 8)
+    record.encode(into: &writer)
+    return writer.bytes
+  }
+}

@@ -1,0 +1,139 @@
+import FaultlineCompression
+import FaultlinePrimitives
+
+/// A sequence of records in the files `NAME-POSITION.wal`, where the position is that of a file's first record. `NAME.first`
+/// has the position before which records are discarded, since only whole segments can be deleted.
+final class SegmentedLog {
+  private struct Segment {
+    let first: Int
+    /// The offset of each readable record, and the offset after the last one.
+    var offsets = [0]
+
+    var end: Int { first + offsets.count - 1 }
+    var size: Int { offsets[offsets.count - 1] }
+  }
+
+  private let folder: Folder
+  private let name: String
+  private let segmentSize: Int
+  private var segments: [Segment] = []
+  /// The last segment, if it is open, and what is still to be written to it.
+  private var tail: File?
+  private var unwritten: [UInt8] = []
+  private var durable = 0
+  private(set) var first = 0
+  /// The position after the last readable record.
+  private(set) var end = 0
+  /// Whether a damaged record is at `end`. It stays on the disk until the program removes it, since the program must first
+  /// store that it has lost data.
+  private(set) var isDamaged = false
+  /// The size of the torn write that was removed.
+  private(set) var tornBytes = 0
+
+  /// Opens the log, removes a torn write at its end, and passes each readable record to `take`.
+  init(_ name: String, in folder: Folder, segmentSize: Int, take: ([UInt8]) throws -> Void) throws {
+    (self.name, self.folder, self.segmentSize) = (name, folder, segmentSize)
+    segments = try folder.names().compactMap { file in
+      guard let position = UInt64(file.dropFirst(name.count + 1).dropLast(4), radix: 16), position < 1 << 62 else {
+        return nil
+      }
+      return file == fileName(Int(position)) ? Segment(first: Int(position)) : nil
+    }
+    // Without this file, some discarded records come back.
+    let stored = try folder.read(name + ".first").map { try? Frame.unwrap($0, as: "FLWF", limit: 32) }
+    first =
+      stored.map { $0.flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? segments.first?.first ?? 0 } ?? 0
+    end = first
+    try removeDiscarded()
+    for place in segments.indices where !isDamaged { try recover(place, take) }
+    if !isDamaged, end == first { try removeSegments(from: 0) }
+    durable = end
+  }
+
+  private func recover(_ place: Int, _ take: ([UInt8]) throws -> Void) throws {
+    let start = segments[place].first
+    isDamaged = place == 0 ? start > first : start != end
+    guard !isDamaged else { return }
+    let bytes = try folder.read(fileName(start)) ?? []
+    let (contents, ending) = SegmentFormat.read(bytes, from: start)
+    segments[place].offsets += contents.map(\.upperBound)
+    for (position, content) in zip(start..., contents) where position >= first {
+      try take(SegmentFormat.content(bytes[content], at: position))
+    }
+    end = max(first, segments[place].end)
+    let isLast = place == segments.count - 1
+    isDamaged = ending == .damaged || ending == .torn && !isLast
+    if !isDamaged { tornBytes = bytes.count - segments[place].size }
+    // The program relies on what it finds, but a killed process may have left it only in the page cache.
+    if isLast { try File(folder[fileName(start)]).truncate(to: isDamaged ? bytes.count : segments[place].size) }
+  }
+
+  func append(_ content: [UInt8]) throws(StorageError) {
+    precondition(!isDamaged, "a program removes damaged records before it appends")
+    if segments.last.map({ $0.size >= segmentSize }) ?? true {
+      try sync()
+      segments.append(Segment(first: end))
+      tail = try File(folder[fileName(end)])
+      try folder.sync()
+    }
+    let before = unwritten.count
+    SegmentFormat.append(content, at: end, durable: durable, to: &unwritten)
+    let size = segments[segments.count - 1].size + unwritten.count - before
+    segments[segments.count - 1].offsets.append(size)
+    end += 1
+  }
+
+  func sync() throws(StorageError) {
+    guard !unwritten.isEmpty, let last = segments.last?.first else { return }
+    if tail == nil { tail = try File(folder[fileName(last)]) }
+    try tail?.append(unwritten)
+    try tail?.sync()
+    (unwritten, durable) = ([], end)
+  }
+
+  func truncate(keeping position: Int) throws(StorageError) {
+    guard position < end || position == end && isDamaged else { return }
+    try sync()
+    try removeSegments(from: position <= first ? 0 : position)
+    if var last = segments.popLast() {
+      last.offsets.removeLast(last.end - position)
+      segments.append(last)
+      try File(folder[fileName(last.first)]).truncate(to: last.size)
+    }
+    if position < first { try store(first: position) }
+    (end, durable, isDamaged) = (position, position, false)
+  }
+
+  func discard(before position: Int) throws(StorageError) {
+    guard position > first else { return }
+    try sync()
+    // Records behind damage must not become readable again.
+    if isDamaged, position > end { try truncate(keeping: end) }
+    try store(first: position)
+    try removeDiscarded()
+    guard position > end else { return }
+    try removeSegments(from: 0)
+    (end, durable) = (position, position)
+  }
+
+  private func store(first position: Int) throws(StorageError) {
+    try folder.replace(name + ".first", with: Frame.wrap(Array("\(position)".utf8), as: "FLWF", level: 0))
+    first = position
+  }
+
+  private func removeDiscarded() throws(StorageError) {
+    while segments.count > 1, segments[1].first <= first {
+      try folder.remove(fileName(segments.removeFirst().first))
+    }
+  }
+
+  /// The newest segment goes first, so that a crash leaves no gap.
+  private func removeSegments(from position: Int) throws(StorageError) {
+    tail = nil
+    while let last = segments.last, last.first >= position {
+      try folder.remove(fileName(segments.removeLast().first))
+    }
+  }
+
+  private func fileName(_ position: Int) -> String { "\(name)-\(Digest.hexadecimal(UInt64(position))).wal" }
+}

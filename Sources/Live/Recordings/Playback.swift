@@ -1,0 +1,130 @@
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import FaultlineScenarioLanguage
+import FaultlineWorld
+
+/// What was done to the processes of a live run. Times count from `origin`.
+package struct ProcessTimeline: Codable, Sendable {
+  package struct Change: Codable, Sendable {
+    package enum Kind: String, Codable, Sendable { case killed, stopped, continued }
+    let kind: Kind
+    let process: Int
+    let at: Int64
+  }
+
+  /// The machine's monotonic clock at the beginning of the run, in nanoseconds.
+  let origin: Int64
+  private(set) var changes: [Change] = []
+
+  package init(origin: Instant) { self.origin = origin.nanoseconds }
+
+  package mutating func add(_ kind: Change.Kind, _ process: Int, at monotonic: Instant) {
+    changes.append(Change(kind: kind, process: process, at: monotonic.nanoseconds - origin))
+  }
+}
+
+/// Steps the programs through their recordings, and compares what they do with what the real processes did.
+package struct Playback {
+  /// A repeated step had other effects than the real one.
+  package struct Divergence: Error, CustomStringConvertible {
+    package let description: String
+    /// The version that made the recording.
+    package let version: String
+  }
+
+  private enum Event {
+    case step(recording: Int, number: Int)
+    case change(ProcessTimeline.Change.Kind, process: Int)
+  }
+
+  private let recordings: [InputRecording]
+  private var events: [(at: Instant, event: Event)] = []
+  /// How many processes have ended, and how many of them during a sync.
+  package private(set) var kills = (all: 0, duringSync: 0)
+
+  /// The time of the last event.
+  var end: Instant { events.last?.at ?? .zero }
+
+  /// - Parameter timeline: nil if the processes may have run on different machines. Each recording is then placed by the
+  ///   wall clock of its first step.
+  package init(_ recordings: [InputRecording], _ timeline: ProcessTimeline?) {
+    self.recordings = recordings
+    let earliest = recordings.map(\.steps[0].wall).min() ?? .zero
+    var previousEnd: [Int: Instant] = [:]
+    for (place, recording) in recordings.enumerated() {
+      let (process, first) = (recording.header.process, recording.steps[0])
+      let start = max(
+        timeline.map { first.monotonic - Nanoseconds($0.origin) } ?? .zero + (first.wall - earliest),
+        previousEnd[process] ?? .zero)
+      for (number, step) in recording.steps.enumerated() {
+        events.append((start + (step.monotonic - first.monotonic), .step(recording: place, number: number)))
+      }
+      let kill = timeline?.changes.first {
+        $0.kind == .killed && $0.process == process && $0.at >= start.nanoseconds
+      }
+      // A process may take a few more steps before the signal reaches it.
+      let ended = max(end, Instant(nanoseconds: kill?.at ?? 0))
+      let next = recordings[(place + 1)...].first { $0.header.process == process }
+      guard kill != nil || next != nil else { continue }
+      let restart = timeline.flatMap { timeline in next.map { $0.steps[0].monotonic - Nanoseconds(timeline.origin) }
+      }
+      events.append((ended < restart ?? .never ? ended : end, .change(.killed, process: process)))
+      previousEnd[process] = end
+    }
+    for change in timeline?.changes ?? [] where change.kind != .killed {
+      events.append((Instant(nanoseconds: change.at), .change(change.kind, process: change.process)))
+    }
+    // The sort is stable.
+    events.sort { $0.at < $1.at }
+  }
+
+  /// - Throws: `Divergence`, or `ScenarioError` if the recordings do not fit the plan.
+  package mutating func run<J: Checker<RaftKV>>(
+    _ plan: SimulationPlan<RaftKV>, checker: J
+  ) throws -> RecordedSimulation<RaftKV, J> {
+    var cluster = RecordedSimulation(plan, checker: checker)
+    var states = recordings.map {
+      (choices: Choices(seed: $0.header.seed), draws: DrawCounters(), effects: Digest())
+    }
+    for (time, event) in events where time <= .zero + plan.duration {
+      cluster.advance(to: time)
+      switch event {
+      case .change(.killed, let process):
+        kills = (kills.all + 1, kills.duringSync + (cluster.kill(process) ? 1 : 0))
+      case .change(let kind, let process):
+        if plan.names.indices.contains(process) { cluster.set(process, isPaused: kind == .stopped) }
+      case .step(let place, let number):
+        let (header, step) = (recordings[place].header, recordings[place].steps[number])
+        if number == 0 { cluster.load(try program(header, plan), into: header.process) }
+        var context = StepContext(
+          monotonic: step.monotonic, wall: step.wall, telemetry: plan.telemetry != .off,
+          choices: states[place].choices,
+          process: Entities(0), draws: states[place].draws)
+        states[place].effects.fold(cluster.step(step.input, of: header.process, context: &context))
+        states[place].draws = context.draws
+        guard states[place].effects.words.low != step.digest else { continue }
+        throw Divergence(
+          description: "\(plan.names[header.process]) acts differently in step \(number + 1), at "
+            + "\(HumanFormat.moment(time.nanoseconds)), than it did in version \(header.version)",
+          version: header.version)
+      }
+    }
+    cluster.finish(at: .zero + plan.duration)
+    return cluster
+  }
+
+  private func program(_ header: InputRecording.Header, _ plan: SimulationPlan<RaftKV>) throws -> RaftKV {
+    let place = Place(file: "the recording")
+    guard header.nodes.elementsEqual(plan.names.prefix(header.nodes.count)),
+      plan.names.indices.contains(header.process),
+      header.raft != nil || plan.workload != nil
+    else { throw ScenarioError(at: place, "it has other processes; expected those of one cluster or run") }
+    guard let text = header.raft, let tree = try YAMLTree.read(text: text, file: place.file) else {
+      return plan.programs[header.process]
+    }
+    let section = try RaftSettings.keys(header.nodes).read(Field(name: "raft", keyPlace: place, value: tree))
+    return RaftKV(server: NodeID(UInt32(header.process)), of: header.nodes.count, section)
+  }
+}

@@ -1,0 +1,131 @@
+import FaultlineExperiments
+import FaultlineLanguage
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineWorld
+import Foundation
+
+/// The recordings of all processes of a live run.
+package struct RecordedRun: Sendable {
+  private static let inputsName = "cluster" + InputRecording.suffix
+  private static let timelineName = "processes.json"
+
+  package let scenario: Scenario
+  private let inputs: [UInt8]
+  private let timeline: ProcessTimeline
+
+  package init(_ scenario: Scenario, inputs: [UInt8], _ timeline: ProcessTimeline) {
+    (self.scenario, self.inputs, self.timeline) = (scenario, inputs, timeline)
+  }
+
+  /// - Returns: nil if the folder is not that of a live run.
+  package init?(folder: String) throws {
+    guard let file = try? RunFolder.file(Self.timelineName, of: folder) else { return nil }
+    guard let timeline = try? JSONDecoder().decode(ProcessTimeline.self, from: Data(file.bytes)),
+      timeline.origin >= 0
+    else {
+      throw ScenarioError(at: Place(file: file.path), "the file is damaged; expected it as the run left it")
+    }
+    self.init(
+      try ScenarioReader.read(path: folder + "/scenario.yaml"),
+      inputs: try RunFolder.file(Self.inputsName, of: folder).bytes, timeline)
+  }
+
+  /// The files that take the place of a simulated run's tape.
+  package func files() throws -> [RunStore.File] {
+    [.init(Self.inputsName, inputs), .init(Self.timelineName, Array(try JSONEncoder().encode(timeline)))]
+  }
+
+  /// Repeats all steps under the program's checker.
+  package func replay(_ telemetry: TelemetryPlan = .off) throws -> (
+    RecordedSimulation<RaftKV, RaftObserver>, Playback
+  ) {
+    let scenario = Run(scenario, telemetry: .off).scenario
+    guard let raft = scenario.cluster.raft else {
+      throw ScenarioError(at: Place(file: "scenario.yaml"), "found another program; expected raft-kv")
+    }
+    var plan = raft.plan(scenario, seed: scenario.seed, telemetry)
+    plan.eventRecording = .trace
+    var playback = Playback(try InputRecording.read(inputs, file: Self.inputsName), timeline)
+    let cluster = try playback.run(plan, checker: raft.checker(scenario, seed: scenario.seed))
+    return (cluster, playback)
+  }
+}
+
+/// Recordings of nodes that did not run under a scenario.
+package struct RecordedNodes {
+  /// Invariants compare the nodes at each instant, from their first start on. Separate clocks and partial recordings do not allow that.
+  private struct Unchecked: ProgramChecker {
+    let isViolated = false
+    let violations: [Violation] = []
+
+    func observe(
+      _: Input<RaftKV>, effects: borrowing Effects<RaftKV>, program: borrowing RaftKV, process: Int, at: Instant
+    ) {}
+    func observeCrash(process: Int, at: Instant) {}
+    func observeForgetting(process: Int) {}
+    static func run(_ simulation: inout Simulation<RaftKV, Self>, until end: Instant, budget: UInt64) -> StopReason
+    { .reached }
+  }
+
+  package let recordings: [InputRecording]
+
+  /// - Parameter path: a recording, or a folder with recordings.
+  /// - Returns: nil if it is neither.
+  package init?(path: String) throws {
+    let names = try? FileManager.default.contentsOfDirectory(atPath: path)
+    let files = (names?.sorted().map { "\(path)/\($0)" } ?? [path]).filter { $0.hasSuffix(InputRecording.suffix) }
+    guard !files.isEmpty else { return nil }
+    recordings = try files.flatMap { file in
+      guard let data = FileManager.default.contents(atPath: file) else {
+        throw ScenarioError(at: Place(file: file), "the file cannot be read")
+      }
+      return try InputRecording.read(Array(data), file: file)
+    }
+    guard !recordings.isEmpty, recordings.allSatisfy({ $0.header.nodes.indices.contains($0.header.process) }) else {
+      throw ScenarioError(
+        at: Place(file: path), "found no steps, or those of clients; expected the recordings of live nodes")
+    }
+  }
+
+  package func replay() throws -> (result: RunResult, trace: EventTrace) {
+    var playback = Playback(recordings, nil)
+    let raft = RaftSettings()
+    var scenario = Scenario(program: .init(raft))
+    let name = recordings[0].header.cluster
+    scenario.name = ScenarioReader.isName(name, limit: 64) ? name : "recording"
+    scenario.description =
+      "What live nodes have recorded. Invariants and linearizability are not checked, and it is not known whether messages to processes without a recording arrived."
+    scenario.cluster.nodes = recordings.map(\.header.nodes).max { $0.count < $1.count } ?? []
+    scenario.duration = playback.end - .zero + .milliseconds(1)
+    let (run, nodes) = (Run(scenario), scenario.cluster.nodes)
+    let programs = (0...nodes.count).map {
+      RaftKV(client: NodeID(UInt32($0)), settings: RaftKVSettings(servers: nodes.count))
+    }
+    var plan = SimulationPlan(
+      seed: 1, programs: programs, nodes: nodes.count, names: nodes + ["clients"], duration: scenario.duration,
+      telemetry: run.telemetry)
+    plan.eventRecording = .trace
+    let cluster = try playback.run(plan, checker: Unchecked())
+    let findings = recordings.map { recording in
+      let (steps, digest) = (
+        HumanFormat.count(UInt64(recording.steps.count), "step"), recording.steps.last?.digest ?? 0
+      )
+      let start =
+        if case .started(let disk) = recording.steps[0].input {
+          " after \(HumanFormat.count(disk.restarts, "restart"))"
+        } else { "" }
+      return Finding(
+        name: "replay of \(nodes[recording.header.process])", outcome: .held,
+        detail: "\(steps)\(start) had the recorded effects, up to the digest \(Digest.hexadecimal(digest))"
+          + (recording.unreadBytes == 0
+            ? "" : "; the file ends within a block, whose \(recording.unreadBytes) bytes were not replayed"))
+    }
+    guard let result = run.judge(cluster, adding: findings) else { throw Run.Interrupted() }
+    return (result, cluster.simulation.eventTrace())
+  }
+}

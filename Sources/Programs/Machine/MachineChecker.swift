@@ -1,0 +1,87 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
+
+/// Checks that the processes start and keep running. What clients saw is checked by their workload.
+package struct MachineChecker: ProgramChecker {
+  package typealias Watched = MachineProgram
+
+  private var report = ProcessReport()
+  /// nil for servers.
+  private var maelstrom: MaelstromObserver?
+  /// The names of the servers whose setup command is running, by process.
+  private var settingUp: [Int: String] = [:]
+  package var processes: ProcessReport? { report }
+  package var violations: [Violation] { report.violations }
+  package var isViolated: Bool { report.endsRun }
+
+  init(_ maelstrom: MaelstromObserver? = nil) { self.maelstrom = maelstrom }
+
+  package mutating func observe(
+    _ input: Input<Watched>, effects: borrowing Effects<Watched>, program: borrowing Watched, process: Int,
+    at now: Instant
+  ) {
+    let host = program.host
+    if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
+    report.startedFiles.formUnion(host.startedFiles)
+    if report.notRepeatable == nil, let doubt = host.doubt { report.notRepeatable = "\(host.name) \(doubt)" }
+    if let failure = host.failure {
+      let detail = "\(host.name) \(failure.detail)"
+      switch failure.cause {
+      case .program(let invariant):
+        report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)
+      case .limit(let limit): report.meet(limit: limit, at: now, detail)
+      }
+    }
+    maelstrom?.observe(input, effects, host, at: now, &report)
+  }
+
+  package mutating func observeCrash(process: Int, at now: Instant) {
+    settingUp[process] = nil
+    maelstrom?.observeCrash(of: process)
+  }
+
+  package mutating func observeForgetting(process: Int) {}
+
+  package mutating func finish(at end: Instant) {
+    report.doubts += maelstrom?.doubts(at: end) ?? []
+    guard violations.isEmpty, let (process, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
+    report.violate(
+      "process-starts", on: process, at: end,
+      "\(name) never started its server, because its setup command was still running when the run ended")
+  }
+
+  package static func run(_ simulation: inout Simulation<Watched, Self>, until end: Instant, budget: UInt64)
+    -> StopReason
+  {
+    simulation.run(until: end, budget: budget)
+  }
+
+  // MARK: Measures
+
+  package var spreads: [Spread] { maelstrom?.replicas.spreads ?? [] }
+
+  /// An element that was acknowledged must reach every node, even if no node returns it.
+  package static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
+    spread.isAcknowledged || nodes.contains { spread.knownAt[$0] != nil }
+  }
+
+  package static var spreadWords: SpreadWords {
+    SpreadWords(item: "change", everything: "every change") { spread, _ in
+      spread.number == ReplicatedValue.sumNumber ? "the final value" : "\(spread.number)"
+    }
+  }
+
+  package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
+    maelstrom?.figures(live: live, history, until: end) ?? []
+  }
+
+  package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {
+    guard maelstrom == nil else { return Spread.abstraction(spreads, conditions) }
+    // The epoch of a server is a time, which would make every run a new state.
+    return zip(programs, conditions).map { UInt64($0.status.tags) << 1 | ($1 == .up ? 1 : 0) }
+  }
+}

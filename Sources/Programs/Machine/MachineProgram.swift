@@ -1,0 +1,124 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineSockets
+import FaultlineTelemetry
+import FaultlineWorkloads
+import FaultlineWorld
+
+/// Unmodified programs on hosts of their own. Each host has a role: a server or one of its clients, which talk over TCP and
+/// UDP, or a node, a client or a service of Maelstrom's protocol.
+package struct MachineProgram: Program {
+  package typealias Message = MachineMessage
+  package typealias Record = FolderRecord
+  package typealias Requests = Generator
+
+  package static let tags = [Tag("leader", bit: 0), Tag("follower", bit: 1)]
+
+  /// Has all state, because real processes cannot be copied.
+  let host: MachineHost
+  /// Makes what runs on the host in each incarnation.
+  let role: @Sendable () -> any HostRole
+
+  package mutating func step(_ input: Input<Self>, context: inout StepContext, effects: inout Effects<Self>) {
+    host.step(input, role, &context, &effects)
+  }
+
+  package var status: Status { host.role?.status ?? Status(tags: 0, epoch: 0) }
+  package var details: [(name: StaticText, value: Detail)] { host.role?.details(on: host) ?? [] }
+}
+
+extension Scenario {
+  /// - Parameter role: makes what runs on the host with this index in one incarnation, with a variant or without.
+  func plan<Variant: Sendable>(
+    seed: UInt64, hosts: [MachineHost], variants: [Variant], _ requests: Arrivals<Generator>?,
+    _ telemetry: TelemetryPlan,
+    role: @escaping @Sendable (Int, Variant?) -> any HostRole
+  ) -> SimulationPlan<MachineProgram> {
+    func programs(_ variant: Variant?) -> [MachineProgram] {
+      hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
+    }
+    var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
+    plan.variants = variants.map(programs)
+    plan.system = MachineSystem(hosts)
+    return plan
+  }
+}
+
+/// What one host sends to another.
+package enum MachineMessage: WireMessage {
+  case packet(PacketMessage)
+  case line(LineMessage)
+
+  /// A run has only one of the two, and names the kinds of lines itself.
+  package static let kinds = PacketMessage.kinds
+
+  package var kind: UInt8 { content.kind }
+  package var wireSize: Int { content.wireSize }
+  package var summary: String { content.summary }
+  package func encode(into writer: inout WireWriter) { content.encode(into: &writer) }
+  package func fold(into digest: inout Digest) { content.fold(into: &digest) }
+
+  package static func decode(from reader: inout WireReader) throws(WireError) -> Self {
+    var ahead = reader
+    let isLine = try ahead.byte() >= LineMessage.firstByte
+    return isLine ? .line(try .decode(from: &reader)) : .packet(try .decode(from: &reader))
+  }
+
+  private var content: any WireMessage {
+    switch self {
+    case .packet(let packet): packet
+    case .line(let line): line
+    }
+  }
+}
+
+/// The hosts of a run, as the simulation sees them while their processes are down.
+final class MachineSystem: OperatingSystem {
+  private let hosts: [MachineHost]
+
+  init(_ hosts: [MachineHost]) { self.hosts = hosts }
+
+  func end(process: Int, losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
+    hosts[process].end(losesPower: losesPower)
+  }
+
+  func refusal(of message: MachineMessage, by process: Int) -> MachineMessage? {
+    guard hosts[process].hasPower, case .packet(let message) = message else { return nil }
+    return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
+  }
+
+  func setDisk(of process: Int, isFull: Bool) { hosts[process].isDiskFull = isFull }
+}
+
+/// The names and addresses of the hosts of a run. Nodes have the addresses from 10.0.0.1 on, and clients from 10.1.0.1 on.
+struct MachineCluster: Sendable {
+  private static let (firstNode, firstClient) = (0x0A00_0001, 0x0A01_0001)
+
+  /// The nodes, and then the clients.
+  let names: [String]
+  let nodes: Int
+
+  func ip(of host: Int) -> UInt32 { UInt32(host < nodes ? Self.firstNode + host : Self.firstClient + host - nodes) }
+
+  func host(at ip: UInt32) -> Int? {
+    let host = ip < Self.firstClient ? Int(ip) - Self.firstNode : Int(ip) - Self.firstClient + nodes
+    return names.indices.contains(host) && self.ip(of: host) == ip ? host : nil
+  }
+
+  /// `n2:6379`
+  func name(of address: SocketAddress) -> String {
+    "\(host(at: address.ip).map { names[$0] } ?? "localhost"):\(address.port)"
+  }
+
+  /// The values of the placeholders in the commands of a host.
+  func placeholders(of host: Int) -> [String: String] {
+    var values = [
+      "name": names[host], "ip": SocketAddress.text(ip(of: host)),
+      "number": "\(host < nodes ? host + 1 : host - nodes + 1)",
+    ]
+    for node in 0..<nodes { values["\(names[node]).ip"] = SocketAddress.text(ip(of: node)) }
+    return values
+  }
+}

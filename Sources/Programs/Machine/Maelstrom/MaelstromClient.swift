@@ -1,0 +1,201 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineTelemetry
+import FaultlineWorkloads
+
+/// A client of nodes that speak Maelstrom's protocol. It sends each request once and waits for the reply.
+final class MaelstromClient: HostRole {
+  /// The message for a function (https://github.com/jepsen-io/maelstrom/blob/main/doc/workloads.md).
+  private struct Request: Sendable {
+    enum Kind: String { case any = "any value", number = "a number", list = "an array", map = "an object" }
+
+    let function: Function
+    let type: String
+    /// The member that has the operation's value.
+    let argument: String?
+    /// The member of the reply that has the result.
+    let result: (name: String, kind: Kind)?
+
+    init(_ function: Function, _ type: String, argument: String? = nil, result: (name: String, kind: Kind)? = nil) {
+      self.function = function
+      self.type = type
+      self.argument = argument
+      self.result = result
+    }
+  }
+
+  private static let requests = [
+    Request(.echo, "echo", argument: "echo", result: ("echo", .any)),
+    Request(.generate, "generate", result: ("id", .any)),
+    Request(.broadcast, "broadcast", argument: "message"),
+    Request(.readMessages, "read", result: ("messages", .list)),
+    Request(.addElement, "add", argument: "element"),
+    Request(.readSet, "read", result: ("value", .list)),
+    Request(.addAmount, "add", argument: "delta"),
+    Request(.readCounter, "read", result: ("value", .number)),
+    Request(.get, "read", result: ("value", .any)),
+    Request(.put, "write", argument: "value"),
+    Request(.cas, "cas", argument: "to"),
+    Request(.send, "send", argument: "msg", result: ("offset", .number)),
+    Request(.poll, "poll", result: ("msgs", .map)),
+    Request(.commitOffsets, "commit_offsets"),
+    Request(.listOffsets, "list_committed_offsets", argument: "keys", result: ("offsets", .map)),
+  ]
+
+  static let functions = requests.map(\.function)
+
+  /// What a node answered when the client read its copy of the data.
+  struct Reading: Sendable {
+    let value: Value
+    let askedAt: Instant
+    /// The read if it is no operation of the workload.
+    var watching: (operation: Operation, outcome: Outcome)?
+  }
+
+  private struct Call {
+    let number: Int64
+    /// nil for a read with which the client watches changes spread.
+    let id: RequestID?
+    let operation: Operation
+    let request: Request
+    let node: Int
+    let sentAt: Instant
+    /// What it has sent for the logs.
+    let offsets: Value?
+  }
+
+  /// The time between two watching reads of each node.
+  private static let readInterval = Nanoseconds.milliseconds(500)
+  /// The errors after which the request has certainly had no effect.
+  private static let definiteErrors: Set<Int64> = [1, 10, 11, 12, 14, 20, 21, 22, 30]
+
+  private let plan: MaelstromPlan
+  private let servers: [Int]
+  private var lastCall: Int64 = 0
+  private var turn = 0
+  /// In the order of their timeouts.
+  private var calls: [Call] = []
+  /// nil before the first step.
+  private var watchAt: Instant?
+  /// For each log, where the client goes on to read it: under nil for its operations, and under a node for that node's copy.
+  private var offsets: [Int?: [String: Int64]] = [:]
+  // What the last message has brought.
+  private(set) var reading: Reading?
+  private(set) var problem: String?
+
+  init(number: Int, _ plan: MaelstromPlan) {
+    self.plan = plan
+    servers = plan.servers(ofClient: number)
+  }
+
+  func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
+    [("open calls", .number(UInt64(calls.count)))]
+  }
+
+  var deadline: Instant { min(watchAt ?? .zero, calls.first.map { $0.sentAt + plan.timeout } ?? .never) }
+
+  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) {
+    turn += 1
+    let node = operation.server.flatMap(plan.names.firstIndex) ?? servers[turn % servers.count]
+    send(operation, to: node, for: request, on: host)
+  }
+
+  func advance(on host: MachineHost) {
+    while let first = calls.first, first.sentAt + plan.timeout <= host.clock {
+      end(calls.removeFirst(), .unknown("timeout"), on: host)
+    }
+    guard watchAt ?? .zero <= host.clock else { return }
+    for read in watchAt == nil ? [] : plan.watchingReads {
+      for server in servers { send(read, to: server, for: nil, on: host) }
+    }
+    watchAt = plan.isReplicated ? host.clock + Self.readInterval : .never
+  }
+
+  private func send(_ operation: Operation, to node: Int, for id: RequestID?, on host: MachineHost) {
+    guard let request = Self.requests.first(where: { $0.function == operation.function }) else {
+      preconditionFailure("a scenario has only functions that its client has")
+    }
+    lastCall += 1
+    var body: [String: Value] = ["type": .text(request.type), "msg_id": .integer(lastCall)]
+    body["key"] = operation.key
+    body["from"] = operation.expected
+    body["offsets"] = offsets(for: operation, read: offsets[id == nil ? node : nil] ?? [:])
+    if let argument = request.argument { body[argument] = operation.value }
+    calls.append(
+      Call(
+        number: lastCall, id: id, operation: operation, request: request, node: node, sentAt: host.clock,
+        offsets: body["offsets"]))
+    host.send(
+      LineMessage(.request, from: host.name, to: plan.names[node], body), to: Endpoint(NodeID(UInt32(node))))
+  }
+
+  private func offsets(for operation: Operation, read: [String: Int64]) -> Value? {
+    switch operation.function {
+    case .poll:
+      let keys = operation.value?.elements.map(\.description) ?? []
+      return .map(Dictionary(uniqueKeysWithValues: keys.map { ($0, .integer(read[$0] ?? 0)) }))
+    case .commitOffsets: return .map(read.filter { $0.value > 0 }.mapValues { .integer($0 - 1) })
+    default: return nil
+    }
+  }
+
+  // MARK: Replies
+
+  func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {
+    reading = nil
+    problem = nil
+    // A reply after the timeout is too late. Its request has ended with an unknown outcome.
+    guard let place = calls.firstIndex(where: { $0.number == line.body["in_reply_to"]?.integer }) else { return }
+    let call = calls.remove(at: place)
+    guard line.type != "error" else {
+      return end(call, Self.outcome(ofError: line.body, call.request.function), on: host)
+    }
+    let result = call.request.result
+    let value = result.flatMap { line.body[$0.name] }
+    guard line.type == "\(call.request.type)_ok", result.map({ Self.fits(value, $0.kind) }) ?? true else {
+      let member = result.map { ", and \($0.kind.rawValue) in `\($0.name)`" } ?? ""
+      problem =
+        "answered a request `\(call.request.type)` with \(line.body.json); "
+        + "expected the type `\(call.request.type)_ok`\(member)"
+      return end(call, .unknown("malformed reply"), on: host)
+    }
+    if let value, plan.watchingReads.contains(where: { $0.function == call.request.function }) {
+      reading = Reading(value: value, askedAt: call.sentAt)
+    }
+    for (key, pairs) in call.request.function == .poll ? value?.members ?? [] : [] {
+      guard let last = pairs.elements.last?.elements.first?.integer else { continue }
+      let reader = call.id == nil ? call.node : nil
+      offsets[reader, default: [:]][key] = max(offsets[reader]?[key] ?? 0, last == .max ? last : last + 1)
+    }
+    end(call, .ok(value), on: host)
+  }
+
+  private static func fits(_ value: Value?, _ kind: Request.Kind) -> Bool {
+    switch (kind, value) {
+    case (.any, .some), (.number, .integer), (.list, .list), (.map, .map): true
+    default: false
+    }
+  }
+
+  private static func outcome(ofError body: Value, _ function: Function) -> Outcome {
+    let code = body["code"]?.integer ?? 13
+    // A key that does not exist has no value.
+    if function == .get, code == 20 { return .ok(.null) }
+    // The node has compared, and found another value.
+    if function == .cas, code == 20 || code == 22 { return .mismatch }
+    let error = "\(code)" + (body["text"]?.text.map { " \($0)" } ?? "")
+    return definiteErrors.contains(code) ? .failed(error) : .unknown(error)
+  }
+
+  private func end(_ call: Call, _ outcome: Outcome, on host: MachineHost) {
+    var outcome = outcome
+    outcome.server = plan.names[call.node]
+    outcome.argument = call.offsets
+    if let id = call.id {
+      host.effects.append(.reply(id, outcome))
+    } else if outcome.kind == .ok {
+      reading?.watching = (call.operation, outcome)
+    }
+  }
+}

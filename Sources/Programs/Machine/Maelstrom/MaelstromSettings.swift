@@ -1,0 +1,194 @@
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorkloads
+import FaultlineWorld
+
+/// The settings of the program `external`: which program runs on each node.
+package struct MaelstromSettings: Hashable, Sendable {
+  /// What runs on a node.
+  struct Program: Hashable, Sendable {
+    var command = ProcessCommand([])
+    var allowedCrashes: [TextPattern] = []
+    var mounts: [String] = []
+    var isIsolated = true
+    var isRealTime = false
+
+    var wholeCommand: ProcessCommand {
+      var whole = command
+      whole.environment.merge(ProcessCommand.standardEnvironment) { own, _ in own }
+      return whole
+    }
+  }
+
+  private let nodes: [String]
+  private var program = Program()
+  /// By the number of the node.
+  private var own: [Int: Program] = [:]
+  package private(set) var variantNames: [String] = []
+  private var variants: [Program] = []
+
+  private init(_ nodes: [String]) { self.nodes = nodes }
+}
+
+extension MaelstromSettings: ProcessSettings {
+  // The section stands in the place of the program's name. Nodes are numbered as in Maelstrom, whose programs may compute
+  // the names.
+  package static let about = ProgramDescription(
+    "external", section: "program", messageKinds: LineMessage.kinds.map { "\($0)" },
+    client: ClientDescription(MaelstromClient.functions), services: MaelstromService.Kind.allCases.map(\.rawValue),
+    firstNodeNumber: 0, measures: [.spreadTime, .messagesPerOperation])
+
+  package static func keys(_ nodes: [String]) -> Section<MaelstromSettings> {
+    Section(programKeys.explanation, MaelstromSettings(nodes)) { programKeys.keys.map { $0.within(\.program) } }
+  }
+
+  private static let programKeys =
+    Section("An unmodified program of any language that speaks Maelstrom's protocol.", Program()) {
+      Key(
+        "command", \.command.words, .command,
+        "The program and its arguments: `[./node, --verbose]` or `[python3, node.py]`. Files are relative to the scenario."
+      ).required
+      Key(
+        "environment", \.command.environment, .texts,
+        "More environment variables: `{LOG_LEVEL: debug}`. Each process has `PATH`, `HOME`, `LANG` and `TZ`."
+      ).otherwise("none")
+      Key(
+        "threads", \.command.shufflesThreads, .word(["in_order": false, "random": true]),
+        "Which thread of a process runs next: the one that has waited longest, or a random one, which finds races.")
+      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowance).otherwise("none")
+        .written { !$0.allowedCrashes.isEmpty }
+      Key(
+        "isolated", \.isIsolated, .flag,
+        "Whether the nodes have their own files, user and network, as servers do, if the system allows it."
+      ).page("your-own-programs.md#isolation")
+      Key(
+        "mounts", \.mounts, .mounts, "Further files and folders of the real machine that isolated nodes can read."
+      )
+      .written { !$0.mounts.isEmpty }.otherwise("none")
+      Key(
+        "time", \.isRealTime, .word(["virtual": false, "real": true]),
+        "With `real`, the processes run in real time, and the run cannot be repeated. This is also how they run if the system does not allow `ptrace`."
+      )
+    }
+
+  /// A node can have another program, which is also how nodes of two versions form a cluster.
+  package static var nodeKeys: Section<MaelstromSettings> { keys([]) }
+  package static var variantKeys: Section<MaelstromSettings> { keys([]) }
+
+  package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
+    own[node.index] = try Self.programKeys.read(field, over: program)
+  }
+
+  package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {
+    variants.append(try Self.programKeys.read(field, over: program))
+    variantNames.append(name)
+  }
+
+  package func written(ofNode node: NodeID) -> Spelling.Pairs { own[node.index].map(Self.programKeys.write) ?? [] }
+  package func written(ofVariant place: Int) -> Spelling.Pairs { Self.programKeys.write(variants[place]) }
+
+  package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {
+    guard section == nil else { return }
+    throw ScenarioError(at: cluster, "the program 'external' has no command; expected {command: [./node]}")
+  }
+
+  private var programs: [Program] { nodes.indices.map { own[$0] ?? program } + variants }
+
+  package var obstacle: String? {
+    MachineImage(name: "", hosts: [], mounts: programs.flatMap(\.mounts).map { .init($0, at: $0) }).missingMount
+      .map { "\($0) does not exist, and the nodes are to read it" }
+  }
+  package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.obstacle != nil }
+  package var realTimeReason: String? { programs.contains(where: \.isRealTime) ? nil : VirtualMachine.obstacle }
+
+  package func without(node: Int) -> MaelstromSettings? {
+    var settings = MaelstromSettings(Self.nodeNames(count: nodes.count - 1))
+    settings.program = program
+    settings.variants = variants
+    settings.variantNames = variantNames
+    for other in nodes.indices where other != node { settings.own[other < node ? other : other - 1] = own[other] }
+    return settings
+  }
+
+  package func portable(in folder: String) -> MaelstromSettings {
+    func portable(_ program: Program) -> Program {
+      var program = program
+      program.command.words = ProcessCommand.portable(program.command.words, in: folder)
+      return program
+    }
+    var settings = self
+    settings.program = portable(program)
+    settings.own = own.mapValues(portable)
+    settings.variants = variants.map(portable)
+    return settings
+  }
+
+  // MARK: The run
+
+  /// Returns the kind of machine of each node. All have the same one.
+  private func machines(in cluster: MachineCluster) -> [MachineHost.Kind] {
+    if isRealTime { return Array(repeating: .realTime(RunFolder(), RealTimeMachine.Start()), count: nodes.count) }
+    guard programs.allSatisfy(\.isIsolated), VirtualMachine.isolationObstacle == nil,
+      let mounts = MachineImage.mounts(showing: Set(programs).flatMap { $0.wholeCommand.realFolders + $0.mounts })
+    else { return Array(repeating: .shared(RunFolder()), count: nodes.count) }
+    return nodes.enumerated().map {
+      .isolated(MachineImage(name: $1, hosts: [($1, cluster.ip(of: $0))], mounts: mounts))
+    }
+  }
+
+  package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<
+    MachineProgram
+  > {
+    let shared = MaelstromPlan(scenario)
+    let cluster = MachineCluster(names: shared.names, nodes: nodes.count)
+    let kinds = machines(in: cluster) + Array(repeating: .simulated, count: shared.names.count - nodes.count)
+    let hosts = kinds.enumerated().map { MachineHost($0, of: cluster, $1, reachesOthers: false) }
+    var requests = scenario.workload?.arrivals(nodes: nodes.count, servers: nodes) { $0 }
+    // The protocol cannot say that a key is expected to be absent.
+    requests?.source.adapt = { operation, _, _ in if operation.expected == .null { operation.expected = 0 } }
+    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, telemetry) { index, variant in
+      let client = index - nodes.count
+      if client < 0 { return MaelstromNode(variant ?? own[index] ?? program, shared) }
+      if client < shared.clients { return MaelstromClient(number: client, shared) }
+      return MaelstromService(MaelstromService.Kind.allCases[client - shared.clients])
+    }
+    plan.interface.messageKinds = Self.messageKinds
+    // A client or a service cannot tell a copy from a second request, and Maelstrom never sends one.
+    plan.kindsWithoutCopies = [LineMessage.Route.request, .reply, .service].map(\.rawValue)
+    return plan
+  }
+
+  package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker {
+    MachineChecker(MaelstromObserver(MaelstromPlan(scenario)))
+  }
+}
+
+extension Scenario.Measure {
+  static let messagesPerOperation = Scenario.Measure(
+    "messages_per_operation", .count, needsOperations: true,
+    "The messages between nodes, and between nodes and services, for each operation of a client.")
+}
+
+extension Format<[String]> {
+  /// The words of a command line, of which the first one names a program.
+  fileprivate static let command = Format(
+    read: { field throws(ScenarioError) in
+      let expected = "a program and its arguments, such as [./node, --verbose]"
+      var words: [String] = []
+      for element in try field.list(expected) { words.append(try element.text("a text")) }
+      guard let name = words.first else { throw field.mismatch(expected: expected) }
+      guard let found = ProcessCommand.resolve(words, in: field.value.place.folder) else {
+        throw field.error(
+          name.contains("/")
+            ? "there is no program \(quoted(name)); expected an executable file"
+            : "there is no program \(quoted(name)) in PATH; a file beside the scenario is ./\(name)")
+      }
+      return found
+    },
+    write: { Spelling.list($0.map(Spelling.quoted)) },
+    schema: ["type": "array", "items": ["type": ["string", "number", "boolean"]], "minItems": 1])
+}

@@ -1,0 +1,65 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineSockets
+
+/// A packet between two hosts.
+package struct PacketMessage: WireMessage {
+  let packet: Packet
+
+  package static let kinds: [StaticString] = [
+    "syn", "syn-ack", "data", "ack", "probe", "fin", "reset", "datagram", "unreachable",
+  ]
+  package var kind: UInt8 { packet.kind.rawValue }
+  /// The header has about the size of those of IP and TCP.
+  package var wireSize: Int { 53 + packet.payload.count }
+
+  /// `port 32768 → 6379, 6 bytes: PING\r\n`
+  package var summary: String {
+    var text = "port \(packet.source.port) → \(packet.destination.port)"
+    if !packet.payload.isEmpty { text += ", \(HumanFormat.count(UInt64(packet.payload.count), "byte")): " }
+    for byte in packet.payload {
+      switch byte {
+      case 10: text += "\\n"
+      case 13: text += "\\r"
+      case 92: text += "\\\\"
+      case 32..<127: text.unicodeScalars.append(Unicode.Scalar(byte))
+      default: text += (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16)
+      }
+      if text.utf8.count >= Self.longestSummary { return text + "…" }
+    }
+    return text
+  }
+
+  private static let longestSummary = 1_900
+
+  private var words: [UInt64] {
+    [packet.source, packet.destination].map { UInt64($0.ip) << 16 | UInt64($0.port) } + [packet.connection]
+      + [packet.sequence, packet.acknowledged, packet.windowEnd].map { UInt64(bitPattern: $0) }
+  }
+
+  package func fold(into digest: inout Digest) {
+    for word in words { digest.fold(word) }
+    digest.fold(bytes: packet.payload)
+  }
+
+  package func encode(into writer: inout WireWriter) {
+    writer.write(kind)
+    for word in words { writer.write(word) }
+    writer.write(packet.payload)
+  }
+
+  package static func decode(from reader: inout WireReader) throws(WireError) -> PacketMessage {
+    func address(_ word: UInt64) -> SocketAddress {
+      SocketAddress(ip: UInt32(truncatingIfNeeded: word >> 16), port: UInt16(truncatingIfNeeded: word))
+    }
+    var packet = try Packet(
+      reader.value(expected: "a kind of packet"), from: address(reader.word64()), to: address(reader.word64()),
+      connection: reader.word64())
+    packet.sequence = Int64(bitPattern: try reader.word64())
+    packet.acknowledged = Int64(bitPattern: try reader.word64())
+    packet.windowEnd = Int64(bitPattern: try reader.word64())
+    packet.payload = try reader.string()
+    try reader.end()
+    return PacketMessage(packet: packet)
+  }
+}

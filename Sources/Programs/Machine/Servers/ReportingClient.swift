@@ -1,0 +1,110 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+import FaultlineWorkloads
+
+/// A client that is one program. It chooses its operations, and reports them as JSON lines with the fields of Jepsen's
+/// histories:
+///
+///     {"type": "invoke", "f": "write", "key": "x", "value": 3, "server": "n1", "process": 0}
+///     {"type": "ok", "process": 0}
+///
+/// Each line takes effect at the virtual time at which it is written.
+final class ReportingClient: HostRole {
+  private struct Unexpected: Error { let expected: String }
+
+  private static let functions: [String: Function] = [
+    "read": .get, "write": .put, "cas": .cas, "delete": .delete, "append": .append,
+  ]
+
+  private let settings: ServerSettings
+  private let stop: Instant
+  private var process: (any HostedProcess)?
+  private(set) var deadline: Instant
+  /// The operations without an outcome, by the client's own name for the thread that waits for each.
+  private var open: [Value?: (request: RequestID, function: Function)] = [:]
+
+  init(_ settings: ServerSettings, _ workload: Scenario.WorkloadPlan) {
+    self.settings = settings
+    stop = workload.stop
+    deadline = workload.start
+  }
+
+  func advance(on host: MachineHost) throws {
+    guard host.clock < stop else {
+      process = nil
+      deadline = .never
+      return
+    }
+    if deadline <= host.clock {
+      deadline = stop
+      process = try settings.client.command.map {
+        try settings.program.launch($0, number: 0, mergesOutput: false, on: host)
+      }
+    }
+    guard let process else { return }
+    for line in process.takeText() {
+      try host.log(line)
+      guard line.hasPrefix("{") else { continue }
+      do { try take(line, on: host) } catch {
+        throw ProcessFailure(
+          violating: "history-is-valid", "wrote '\(line.prefix(200))'; expected \(error.expected)")
+      }
+    }
+    for line in process.takeErrors() { try host.log("(standard error) \(line)") }
+    if let end = process.end, end != .exited(0) { throw host.failure(after: end, of: process) }
+  }
+
+  private func take(_ line: String, on host: MachineHost) throws(Unexpected) {
+    guard let json = try? Value(json: Array(line.utf8)), let type = json["type"]?.text else {
+      throw Unexpected(expected: "a JSON object with a `type`")
+    }
+    let thread = json["process"]
+    guard type != "invoke" else {
+      guard open[thread] == nil else {
+        throw Unexpected(expected: "the outcome of the last operation first, or another `process`")
+      }
+      let operation = try Self.operation(json)
+      open[thread] = (host.begin(operation), operation.function)
+      return
+    }
+    guard let kind = OutcomeKind(rawValue: type) else {
+      throw Unexpected(expected: "the type invoke, ok, fail or info")
+    }
+    guard let (request, function) = open.removeValue(forKey: thread) else {
+      throw Unexpected(expected: "a line of the type invoke before it")
+    }
+    let hasResult = kind == .ok && function == .get
+    guard !hasResult || json["value"] != nil else {
+      throw Unexpected(expected: "the `value` that was read, or null")
+    }
+    let outcome = Outcome(
+      kind, value: hasResult ? json["value"].map(Self.value) : nil,
+      error: kind == .ok ? nil : json["error"]?.description)
+    host.effects.append(.reply(request, outcome))
+  }
+
+  /// A list to which nothing was appended is an absent key.
+  private static func value(_ json: Value) -> Value { json == .list([]) ? .null : json }
+
+  private static func operation(_ json: Value) throws(Unexpected) -> Operation {
+    guard let function = json["f"]?.text.flatMap({ functions[$0] }) else {
+      throw Unexpected(expected: "read, write, cas, delete or append in `f`")
+    }
+    var operation = Operation(function, key: json["key"] ?? .null)
+    operation.server = json["server"]?.description
+    operation.thread = json["process"]
+    if function == .cas {
+      guard let pair = json["value"]?.list, pair.count == 2 else {
+        throw Unexpected(expected: "the old and the new value in `value`: [1, 2]")
+      }
+      operation.expected = value(pair[0])
+      operation.value = value(pair[1])
+    } else if function == .put || function == .append {
+      guard let written = json["value"] else { throw Unexpected(expected: "a `value`") }
+      operation.value = value(written)
+    }
+    return operation
+  }
+}

@@ -1,0 +1,40 @@
+import FaultlineNode
+import FaultlinePrimitives
+
+/// Lists and sets as values of the store. Each element is printable text and follows a record separator (0x1E), so that
+/// an element can be appended without reading the others.
+package enum KVElements {
+  private static let separator: UInt8 = 0x1E
+
+  /// An element for a workload: a number, padded with spaces to `size` bytes. A longer number is not
+  /// truncated.
+  package static func element(_ number: Int64, size: Int) -> [UInt8] {
+    let digits = Array("\(number)".utf8)
+    return digits + [UInt8](repeating: 0x20, count: max(0, size - digits.count))
+  }
+
+  /// nil if the bytes are not a list.
+  package static func elements(of value: [UInt8]) -> [ArraySlice<UInt8>]? {
+    guard value.first == separator else { return nil }
+    let elements = value.dropFirst().split(separator: separator, omittingEmptySubsequences: false)
+    let areTexts = elements.allSatisfy { $0.first != nil && $0.allSatisfy { $0 >= 0x20 && $0 < 0x7F } }
+    return areTexts ? elements : nil
+  }
+
+  /// An element as it appears in a history: an integer if it is one, otherwise text.
+  package static func value(of element: some Collection<UInt8>) -> Value {
+    let text = String(decoding: element, as: UTF8.self)
+    let trimmed = text.prefix { $0 != " " }
+    return Int64(trimmed).map { .integer($0) } ?? .text(text)
+  }
+
+  /// The value with `element` added at its end; nil if it is a set that contains the element already.
+  package static func adding(
+    _ element: Slice<UnsafeRawBufferPointer>, to value: [UInt8], isSet: Bool
+  ) -> [UInt8]? {
+    if isSet, let elements = elements(of: value), elements.contains(where: { $0.elementsEqual(element) }) {
+      return nil
+    }
+    return value + [separator] + element
+  }
+}

@@ -1,0 +1,180 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+import FaultlineWorkloads
+
+/// A key of the store: any bytes.
+public struct KVKey: Hashable, Sendable {
+  public let bytes: [UInt8]
+
+  public init(_ bytes: [UInt8]) { self.bytes = bytes }
+
+  /// `k0`, `k1`, …
+  public init(number: Int) { bytes = Array("k\(number)".utf8) }
+}
+
+/// A client's operation on the key-value store.
+public enum KVOperation: Hashable, Sendable {
+  case get(KVKey, ReadMode)
+  case put(KVKey, [UInt8])
+  case delete(KVKey)
+  /// Writes `new` if the current value is `expected`; nil expects the key to be absent.
+  case compareAndSet(KVKey, expected: [UInt8]?, new: [UInt8])
+  /// Appends an element to the key's list, in the format of `KVElements`.
+  case append(KVKey, [UInt8])
+  /// Adds an element to the key's set, unless the set contains it already.
+  case add(KVKey, [UInt8])
+
+  public enum Kind: UInt8, Sendable, CaseIterable {
+    case get, put, delete, cas, append, add
+
+    /// The name in histories and scenarios.
+    public var name: StaticText {
+      switch self {
+      case .get: "get"
+      case .put: "put"
+      case .delete: "delete"
+      case .cas: "cas"
+      case .append: "append"
+      case .add: "add"
+      }
+    }
+  }
+
+  public var kind: Kind {
+    switch self {
+    case .get: .get
+    case .put: .put
+    case .delete: .delete
+    case .compareAndSet: .cas
+    case .append: .append
+    case .add: .add
+    }
+  }
+
+  public var key: KVKey {
+    switch self {
+    case .get(let key, _), .put(let key, _), .delete(let key), .compareAndSet(let key, _, _), .append(let key, _),
+      .add(let key, _):
+      key
+    }
+  }
+
+  /// The read mode of a get that needs no log entry; nil for all other operations.
+  package var read: ReadMode? {
+    if case .get(_, let mode) = self, mode != .log { return mode }
+    return nil
+  }
+}
+
+/// How an operation ended.
+public struct KVOutcome: Hashable, Sendable {
+  public enum Result: Hashable, Sendable {
+    /// The value that was read; nil if the key is absent.
+    case value([UInt8]?)
+    case done
+    /// A compare-and-set found another value than it expected.
+    case mismatch
+    /// Certainly not applied: it was refused before it was proposed, or its log entry was replaced by one of another
+    /// leader.
+    case refused
+    /// Certainly not applied: the leader is overloaded.
+    case overloaded
+    /// No outcome arrived in time. The operation may have been applied, or may still be.
+    case unknown
+  }
+
+  public let result: Result
+  /// The log index up to which the answer reflects the log. For an operation that went through the log this is the
+  /// index of the entry that was applied, even if the request entered the log several times. It is 0 if there was no
+  /// answer.
+  public let index: UInt64
+
+  public init(_ result: Result, index: UInt64 = 0) {
+    self.result = result
+    self.index = index
+  }
+}
+
+extension KVOperation: RecordedOperation {
+  public var name: StaticText { kind.name }
+
+  public var arguments: [(name: StaticText, value: Value)] {
+    let key = (name: StaticText("key"), value: Value.bytes(self.key.bytes))
+    switch self {
+    case .get(_, let mode): return [key, ("consistency", .text(mode.name.description))]
+    case .delete: return [key]
+    case .put(_, let value): return [key, ("value", .bytes(value))]
+    case .append(_, let element), .add(_, let element): return [key, ("value", KVElements.value(of: element))]
+    case .compareAndSet(_, let expected, let new):
+      return [key, ("expected", expected.map(Value.bytes) ?? .null), ("value", .bytes(new))]
+    }
+  }
+
+  public func fold(into digest: inout Digest) {
+    digest.fold(bytes: key.bytes)
+    digest.fold(UInt64(kind.rawValue))
+    switch self {
+    case .get(_, let mode): digest.fold(UInt64(mode.rawValue))
+    case .delete: break
+    case .put(_, let value), .append(_, let value), .add(_, let value): digest.fold(bytes: value)
+    case .compareAndSet(_, let expected, let new):
+      if let expected { digest.fold(bytes: expected) } else { digest.fold(0) }
+      digest.fold(bytes: new)
+    }
+  }
+}
+
+extension KVOutcome: RecordedOutcome {
+  public var kind: OutcomeKind {
+    switch result {
+    // A mismatch counts as success: the operation took place and found another value.
+    case .value, .done, .mismatch: .ok
+    case .refused, .overloaded: .fail
+    case .unknown: .info
+    }
+  }
+
+  public var results: [(name: StaticText, value: Value)] {
+    let index = (name: StaticText("index"), value: Value.integer(Int64(clamping: self.index)))
+    switch result {
+    case .value(let value): return [("value", value.map(Value.bytes) ?? .null), index]
+    case .done: return [index]
+    case .mismatch: return [("result", .text("mismatch")), index]
+    case .refused: return [("error", .text("refused"))]
+    case .overloaded: return [("error", .text("overloaded"))]
+    case .unknown: return [("error", .text("timeout"))]
+    }
+  }
+
+  public func fold(into digest: inout Digest) {
+    switch result {
+    case .value(let value?):
+      digest.fold(0, index)
+      digest.fold(bytes: value)
+    case .value(nil): digest.fold(1, index)
+    case .done: digest.fold(2, index)
+    case .mismatch: digest.fold(3, index)
+    case .refused: digest.fold(4)
+    case .unknown: digest.fold(5)
+    case .overloaded: digest.fold(6)
+    }
+  }
+}
+
+extension Value {
+  /// Shows printable bytes as text, a workload's eight-byte value as an integer, a list as a list, and everything else
+  /// as hexadecimal digits. Equal values always look the same.
+  static func bytes(_ bytes: [UInt8]) -> Value {
+    if let elements = KVElements.elements(of: bytes) { return .list(elements.map(KVElements.value)) }
+    if !bytes.isEmpty, bytes.allSatisfy({ $0 >= 0x20 && $0 < 0x7F }) {
+      return .text(String(decoding: bytes, as: UTF8.self))
+    }
+    if bytes.count >= 8, bytes[7] & 0x80 == 0, bytes[8...].allSatisfy({ $0 == 0 }) {
+      var word: UInt64 = 0
+      for position in 0..<8 { word |= UInt64(bytes[position]) << UInt64(8 * position) }
+      return .integer(Int64(word))
+    }
+    return .text("0x" + bytes.map { Digest.hexadecimal(UInt64($0)).suffix(2) }.joined())
+  }
+}

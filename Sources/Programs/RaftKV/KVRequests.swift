@@ -1,0 +1,74 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorkloads
+
+/// Turns the operations of a workload into those of the store. A counter is a list of its amounts.
+public struct KVRequests: RequestSource {
+  public typealias Response = KVOutcome
+
+  static let functions = Register.functions + [.addAmount, .readCounter]
+  private static let readPurpose = Purpose(131, "workload-read")
+
+  private let generator: Generator
+  /// The generator's workload if it is a store, whose operations then need no `Operation`. That saves 5 % of a run with many commits.
+  private let store: Register?
+  private let valueSize: Int
+  private let reads: [UInt64]
+
+  /// - Parameters:
+  ///   - valueSize: the size of each written value in bytes, at least 8.
+  ///   - reads: the shares of the read modes in thousandths of a percent, in the order of `ReadMode`.
+  package init(_ generator: Generator, valueSize: Int = 8, reads: [UInt64] = ReadMode.readIndex.alone) {
+    precondition(valueSize >= 8 && reads.count == ReadMode.allCases.count)
+    self.generator = generator
+    store = generator.workload as? Register
+    self.valueSize = valueSize
+    self.reads = reads
+  }
+
+  public func request(number: UInt64, choices: Choices) -> KVOperation {
+    let (kind, place, value, expected) = numbers(of: number, choices)
+    let key = KVKey(number: place)
+    switch kind {
+    case .put: return .put(key, bytes(value))
+    case .get:
+      let mode = choices.choose(Self.readPurpose, Entities(number), among: reads)
+      return .get(key, ReadMode(rawValue: UInt8(mode))!)
+    case .cas: return .compareAndSet(key, expected: expected.map(bytes), new: bytes(value))
+    case .delete: return .delete(key)
+    case .append: return .append(key, KVElements.element(value, size: valueSize))
+    case .add: return .add(key, KVElements.element(value, size: valueSize))
+    }
+  }
+
+  private func numbers(of number: UInt64, _ choices: Choices) -> Register.Numbers {
+    if number < RequestID.firstFinal, let numbers = store?.numbers(of: number, choices) { return numbers }
+    let operation = generator.request(number: number, choices: choices)
+    switch operation.function {
+    case .get, .readCounter: return (.get, Int(operation.key?.integer ?? 0), 0, nil)
+    case .addAmount: return (.append, 0, operation.value?.integer ?? 0, nil)
+    default: preconditionFailure("a scenario has only functions that its client has")
+    }
+  }
+
+  /// The first eight bytes contain the number.
+  private func bytes(_ number: Int64) -> [UInt8] {
+    var bytes = [UInt8](repeating: 0, count: valueSize)
+    for position in 0..<8 { bytes[position] = UInt8(truncatingIfNeeded: number >> Int64(8 * position)) }
+    return bytes
+  }
+}
+
+extension KVRequests: RestatingSource {
+  package func restate(_ history: inout [HistoryEvent]) {
+    guard generator.workload is Counter else { return }
+    for place in history.indices {
+      let isRead = history[place].name == Function.get.name
+      history[place].name = (isRead ? Function.readCounter : .addAmount).name
+      history[place].fields.removeAll { $0.name == "key" }
+      guard isRead, let field = history[place].fields.firstIndex(where: { $0.name == "value" }) else { continue }
+      let amounts = history[place].fields[field].value.elements.compactMap(\.integer)
+      history[place].fields[field].value = .integer(amounts.reduce(0, +))
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import FaultlinePrimitives
+
+/// A map that keeps its entries sorted by key. Their order depends only on the content, not on the order of changes.
+/// Meant for small maps: an insertion or a removal takes O(n).
+@usableFromInline
+package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashable & Sendable>: Hashable, Sendable {
+  @usableFromInline package struct Entry: Hashable, Sendable {
+    @usableFromInline package let key: Key
+    @usableFromInline package var value: Value
+
+    @inlinable
+    init(key: Key, value: Value) {
+      self.key = key
+      self.value = value
+    }
+  }
+
+  @usableFromInline package var entries: ContiguousArray<Entry> = []
+
+  @inlinable
+  package init() {}
+
+  @inlinable
+  package var isEmpty: Bool { entries.isEmpty }
+  @inlinable
+  package var count: Int { entries.count }
+
+  @inlinable
+  package subscript(key: Key) -> Value? {
+    get {
+      let place = place(of: key)
+      return holds(key, at: place) ? entries[place].value : nil
+    }
+    set {
+      let place = place(of: key)
+      switch (holds(key, at: place), newValue) {
+      case (true, let value?): entries[place].value = value
+      case (true, nil): entries.remove(at: place)
+      case (false, let value?): entries.insert(Entry(key: key, value: value), at: place)
+      case (false, nil): break
+      }
+    }
+  }
+
+  /// Merges `other` into this map, key by key. `combine` receives the values that the two maps have for a key, and
+  /// returns the value to keep, or nil for none.
+  ///
+  /// - Returns: whether this map has changed.
+  @inlinable
+  package mutating func join(_ other: AscendingMap, _ combine: (Key, Value?, Value?) -> Value?) -> Bool {
+    if entries.isEmpty, other.entries.isEmpty { return false }
+    var joined = ContiguousArray<Entry>()
+    joined.reserveCapacity(entries.count + other.entries.count)
+    var (mine, theirs) = (0, 0)
+    while mine < entries.count || theirs < other.entries.count {
+      let left = mine < entries.count ? entries[mine] : nil
+      let right = theirs < other.entries.count ? other.entries[theirs] : nil
+      let key = left.map { mine in right.map { min(mine.key, $0.key) } ?? mine.key } ?? right!.key
+      let isMine = left?.key == key
+      let isTheirs = right?.key == key
+      if let value = combine(key, isMine ? left!.value : nil, isTheirs ? right!.value : nil) {
+        joined.append(Entry(key: key, value: value))
+      }
+      if isMine { mine += 1 }
+      if isTheirs { theirs += 1 }
+    }
+    // An unchanged map keeps its storage, so that comparing it with an earlier copy takes constant time.
+    guard entries != joined else { return false }
+    entries = joined
+    return true
+  }
+
+  @inlinable
+  func holds(_ key: Key, at place: Int) -> Bool { place < entries.count && entries[place].key == key }
+
+  /// The index of the key, or the index at which it would be inserted.
+  @inlinable
+  func place(of key: Key) -> Int { entries.indices.partitioningIndex { entries[$0].key >= key } }
+}
+
+extension AscendingMap where Value: Comparable {
+  /// The entries that `other` lacks, or for which it has a lower value.
+  @inlinable
+  func exceeding(_ other: AscendingMap) -> AscendingMap {
+    var (greater, place) = (AscendingMap(), 0)
+    for entry in entries {
+      while place < other.count, other.entries[place].key < entry.key { place += 1 }
+      if !other.holds(entry.key, at: place) || other.entries[place].value < entry.value {
+        greater.entries.append(entry)
+      }
+    }
+    return greater
+  }
+}
+
+extension AscendingMap: WireValue where Key: WireValue, Value: WireValue {
+  @inlinable
+  package var wireSize: Int { entries.reduce(4) { $0 + $1.key.wireSize + $1.value.wireSize } }
+
+  @inlinable
+  package func encode(into writer: inout WireWriter) {
+    writer.write(UInt32(entries.count))
+    for entry in entries {
+      entry.key.encode(into: &writer)
+      entry.value.encode(into: &writer)
+    }
+  }
+
+  @inlinable
+  package static func decode(from reader: inout WireReader) throws(WireError) -> AscendingMap {
+    var map = AscendingMap()
+    for _ in 0..<(try reader.word32()) {
+      let position = reader.position
+      let key = try Key.decode(from: &reader)
+      if let last = map.entries.last, last.key >= key {
+        throw WireError(position: position, expected: "a key above the one before")
+      }
+      map.entries.append(Entry(key: key, value: try Value.decode(from: &reader)))
+    }
+    return map
+  }
+
+  @inlinable
+  package func fold(into digest: inout Digest) {
+    digest.fold(UInt64(entries.count))
+    for entry in entries {
+      entry.key.fold(into: &digest)
+      entry.value.fold(into: &digest)
+    }
+  }
+}

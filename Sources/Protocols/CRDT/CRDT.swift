@@ -1,0 +1,95 @@
+@_exported import FaultlinePrimitives
+
+// Generic members of this module are inlinable, because the program `crdt` is seven times slower if they are not specialized.
+
+/// A value that replicas change independently and merge later: a state-based CRDT, with states that form a
+/// join-semilattice.
+///
+/// `merge` is commutative, associative and idempotent, and its result contains the changes of both values. A method
+/// that changes a value returns the change as a *delta*, a small value of the same type. Merging a delta into another
+/// replica has the same effect there as the change had here. The deltas of all changes, merged in any order and any
+/// number of times, yield the full state ("Delta state replicated data types", Almeida, Shoker and Baquero, 2018,
+/// section 4). `VersionVector` is an exception: its delta also stands for all earlier changes of the replica. A type
+/// that contains a version vector must therefore receive the deltas of each replica without gaps, as `DeltaSync` sends
+/// them.
+///
+/// A type of your own needs `init`, `merge`, `encode` and `decode`.
+public protocol CRDT: WireValue, Hashable {
+  /// Creates the bottom value, the initial state of every replica. Merging it into another value changes nothing.
+  init()
+
+  /// Merges the changes of the other value into this one.
+  ///
+  /// - Returns: whether this value has changed.
+  @discardableResult
+  mutating func merge(_ other: Self) -> Bool
+
+  /// The number of removed elements and keys that are remembered until `collect` forgets them.
+  var tombstones: Int { get }
+
+  /// Forgets the tombstones that `stable` has too. No value changes.
+  ///
+  /// - Parameter stable: an earlier state of this replica that is causally stable: all other replicas have merged it, and this one
+  ///   has merged all changes that they made before that. `Replicator` finds such states.
+  /// - Returns: the delta, which has to reach each replica before any later change of this one.
+  mutating func collect(stable: Self) -> Self
+
+  /// Writes a short description of this state, from which another replica can tell what is missing here.
+  func encodeDigest(into writer: inout WireWriter)
+
+  /// Reads another replica's digest, and returns a delta with all that this state would add there (Enes et al., "Join
+  /// decompositions for efficient synchronization of CRDTs after a network partition", 2016).
+  func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self
+
+  /// The concurrent writes between which a person has to choose.
+  var conflicts: [Conflict] { get }
+}
+
+extension CRDT {
+  /// The result of `merge`, as a new value.
+  @inlinable
+  public func merged(with other: Self) -> Self {
+    var merged = self
+    merged.merge(other)
+    return merged
+  }
+
+  public var tombstones: Int { 0 }
+  public mutating func collect(stable: Self) -> Self { Self() }
+  public var conflicts: [Conflict] { [] }
+
+  /// The digest is a hash, so the difference is all or nothing.
+  public func encodeDigest(into writer: inout WireWriter) { encodeHash(into: &writer) }
+
+  public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {
+    try hasHash(in: &reader) ? Self() : self
+  }
+
+  @usableFromInline func encodeHash(into writer: inout WireWriter) {
+    let (high, low) = hash
+    writer.write(high)
+    writer.write(low)
+  }
+
+  @usableFromInline func hasHash(in reader: inout WireReader) throws(WireError) -> Bool {
+    try (reader.word64(), reader.word64()) == hash
+  }
+
+  private var hash: (UInt64, UInt64) {
+    var digest = Digest()
+    fold(into: &digest)
+    return digest.words
+  }
+}
+
+/// Concurrent writes of different values to a `ReviewedRegister`. The next write to it resolves the conflict.
+public struct Conflict: Hashable, Sendable {
+  /// The names of the fields and the keys that lead to the register.
+  public internal(set) var path: [String] = []
+  /// Each value as text, with the replica that wrote it.
+  public let alternatives: [Sibling<String>]
+
+  @usableFromInline func within(_ name: String) -> Conflict {
+    Conflict(path: [name] + path, alternatives: alternatives)
+  }
+}

@@ -1,0 +1,171 @@
+import FaultlinePrimitives
+
+/// Decides what a replica sends to each peer: the deltas since the last one that the peer has acknowledged, or the
+/// whole state if some of these deltas are no longer kept (Almeida et al., section 5.1, algorithm 2).
+///
+/// A peer never receives a delta without all earlier ones, so its knowledge has no gaps. Deltas that came from a peer
+/// are not sent back to it while it stays in the same incarnation.
+@usableFromInline package struct DeltaSync<State: CRDT>: Hashable, Sendable {
+  /// A message for one peer.
+  @usableFromInline package struct Parcel: Hashable, Sendable {
+    /// The sender's incarnation. Delta numbers of other incarnations are unrelated.
+    @usableFromInline package let incarnation: UInt32
+    /// The number of the sender's last delta that the parcel covers.
+    @usableFromInline package let number: UInt64
+    /// The receiver's incarnation that has acknowledged all earlier deltas; any other one might lack some of them. nil
+    /// if the parcel contains the whole state of the sender.
+    @usableFromInline package let receiver: UInt32?
+    @usableFromInline package let state: State
+
+    @inlinable
+    package init(incarnation: UInt32, number: UInt64, receiver: UInt32?, state: State) {
+      self.incarnation = incarnation
+      self.number = number
+      self.receiver = receiver
+      self.state = state
+    }
+  }
+
+  @usableFromInline struct Entry: Hashable, Sendable {
+    @usableFromInline let delta: State
+    /// The peer, in its incarnation at that time, that sent this delta; nil for a local change. A later incarnation of
+    /// the peer may have lost the delta.
+    @usableFromInline let from: ReplicaID?
+
+    @inlinable
+    init(delta: State, from: ReplicaID?) {
+      self.delta = delta
+      self.from = from
+    }
+  }
+
+  @usableFromInline struct Peer: Hashable, Sendable {
+    @usableFromInline var incarnation: UInt32
+    /// The number of the last delta that the peer has acknowledged; nil if the peer may lack any delta.
+    @usableFromInline var acknowledged: UInt64?
+
+    @inlinable
+    init(incarnation: UInt32, acknowledged: UInt64?) {
+      self.incarnation = incarnation
+      self.acknowledged = acknowledged
+    }
+  }
+
+  @usableFromInline package let incarnation: UInt32
+  @usableFromInline let capacity: Int
+  @usableFromInline var entries: ContiguousArray<Entry> = []
+  /// The number of deltas so far, including those that are no longer kept.
+  @usableFromInline var count: UInt64 = 0
+  @usableFromInline var peers = AscendingMap<NodeID, Peer>()
+
+  /// - Parameter capacity: the number of deltas to keep.
+  /// - Precondition: `capacity >= 0`.
+  @inlinable
+  package init(incarnation: UInt32, capacity: Int) {
+    precondition(capacity >= 0, "a number of deltas")
+    self.incarnation = incarnation
+    self.capacity = capacity
+  }
+
+  /// Records a change of the local state.
+  ///
+  /// - Parameter sender: the peer that sent the change, in its incarnation at that time; nil for a local change.
+  @inlinable
+  package mutating func record(_ delta: State, from sender: ReplicaID? = nil) {
+    count += 1
+    entries.append(Entry(delta: delta, from: sender))
+    if entries.count > capacity { entries.removeFirst(entries.count - capacity) }
+  }
+
+  /// Returns the next parcel for a peer.
+  ///
+  /// - Parameter state: the whole state of this replica.
+  @inlinable
+  package func parcel(for peer: NodeID, of state: State) -> Parcel {
+    guard let known = peers[peer], let acknowledged = known.acknowledged,
+      acknowledged + UInt64(entries.count) >= count
+    else { return Parcel(incarnation: incarnation, number: count, receiver: nil, state: state) }
+    let receiver = ReplicaID(peer, incarnation: known.incarnation)
+    var deltas = entries.suffix(Int(count - acknowledged)).filter { $0.from != receiver }.map(\.delta)
+    // Merges the deltas pairwise, neighbors first. Each change is then copied O(log n) times for n deltas, instead of
+    // O(n) times.
+    var distance = 1
+    while distance < deltas.count {
+      for place in stride(from: 0, to: deltas.count - distance, by: 2 * distance) {
+        deltas[place].merge(deltas[place + distance])
+      }
+      distance *= 2
+    }
+    return Parcel(
+      incarnation: incarnation, number: count, receiver: known.incarnation, state: deltas.first ?? State())
+  }
+
+  /// Returns a parcel with all that a peer has lacked at some time in its incarnation `receiver`.
+  @inlinable
+  package func parcel(completing receiver: UInt32, with difference: State) -> Parcel {
+    Parcel(incarnation: incarnation, number: count, receiver: receiver, state: difference)
+  }
+
+  /// Whether the peer may lack a delta, or has not been heard from.
+  @inlinable
+  package func mayLackDeltas(_ peer: NodeID) -> Bool { peers[peer]?.acknowledged != count }
+
+  /// Whether this replica has all earlier deltas that the parcel depends on.
+  @inlinable
+  package func canMerge(_ parcel: Parcel) -> Bool { parcel.receiver.map { $0 == incarnation } ?? true }
+
+  /// Records that a peer has all deltas up to `number` and will not lose them within its incarnation.
+  ///
+  /// - Parameters:
+  ///   - theirs: the incarnation of the peer that acknowledges. An earlier incarnation may have had deltas that are
+  ///     lost now.
+  ///   - ours: the incarnation of this replica to which `number` belongs.
+  @inlinable
+  package mutating func acknowledge(_ number: UInt64, of ours: UInt32, by peer: NodeID, in theirs: UInt32) {
+    guard ours == incarnation, number <= count else { return }
+    observe(peer, in: theirs)
+    guard let known = peers[peer], known.incarnation == theirs, known.acknowledged.map({ $0 < number }) ?? true
+    else { return }
+    peers[peer]?.acknowledged = number
+  }
+
+  /// Records the incarnation of a peer. A new incarnation may have lost its state, and is sent everything.
+  @inlinable
+  package mutating func observe(_ peer: NodeID, in theirs: UInt32) {
+    if peers[peer].map({ $0.incarnation < theirs }) ?? true {
+      peers[peer] = Peer(incarnation: theirs, acknowledged: nil)
+    }
+  }
+}
+
+/// The wire form of parcels. The kind of the message, which is encoded separately, says whether a parcel contains the
+/// whole state.
+extension DeltaSync.Parcel {
+  @inlinable
+  package var wireSize: Int { 12 + (receiver == nil ? 0 : 4) + state.wireSize }
+
+  @inlinable
+  package func encode(into writer: inout WireWriter) {
+    writer.write(incarnation)
+    writer.write(number)
+    if let receiver { writer.write(receiver) }
+    state.encode(into: &writer)
+  }
+
+  /// - Parameter isWhole: whether the parcel contains the whole state of the sender, and so does not depend on earlier
+  ///   ones.
+  @inlinable
+  package static func decode(isWhole: Bool, from reader: inout WireReader) throws(WireError) -> Self {
+    let (incarnation, number) = (try reader.word32(), try reader.word64())
+    let receiver: UInt32? = isWhole ? nil : try reader.word32()
+    return Self(
+      incarnation: incarnation, number: number, receiver: receiver, state: try State.decode(from: &reader))
+  }
+
+  @inlinable
+  package func fold(into digest: inout Digest) {
+    digest.fold(UInt64(incarnation), number)
+    digest.fold(receiver.map { UInt64($0) + 1 } ?? 0)
+    state.fold(into: &digest)
+  }
+}

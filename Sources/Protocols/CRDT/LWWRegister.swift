@@ -1,0 +1,62 @@
+import FaultlinePrimitives
+
+/// A register that keeps the last value written: the one with the latest hybrid timestamp, which includes the replica
+/// to break ties (Shapiro et al., specification 8). A register that was never written is empty, and merging it changes
+/// nothing.
+public struct LWWRegister<Value: WireValue & Hashable>: Sendable {
+  public var written: Written?
+
+  public struct Written: Hashable, Sendable {
+    public let value: Value
+    public let at: HybridTimestamp
+
+    @inlinable init(value: Value, at: HybridTimestamp) { (self.value, self.at) = (value, at) }
+  }
+
+  @inlinable public init() {}
+
+  @inlinable public var value: Value? { written?.value }
+
+  /// - Parameter timestamp: from the replica's clock, which must have received the timestamps of the values that were
+  ///   read here.
+  /// - Returns: the delta; the bottom value if the register has a later value.
+  @discardableResult
+  @inlinable public mutating func write(_ value: Value, at timestamp: HybridTimestamp) -> LWWRegister {
+    var delta = LWWRegister()
+    delta.written = Written(value: value, at: timestamp)
+    return merge(delta) ? delta : LWWRegister()
+  }
+}
+
+extension LWWRegister: CRDT {
+  @discardableResult
+  @inlinable public mutating func merge(_ other: LWWRegister) -> Bool {
+    guard let theirs = other.written, written.map({ $0.at < theirs.at }) ?? true else { return false }
+    written = theirs
+    return true
+  }
+
+  @inlinable public var wireSize: Int { written.wireSize }
+  @inlinable public func encode(into writer: inout WireWriter) { written.encode(into: &writer) }
+  @inlinable public static func decode(from reader: inout WireReader) throws(WireError) -> LWWRegister {
+    var register = LWWRegister()
+    register.written = try Written?.decode(from: &reader)
+    return register
+  }
+  @inlinable public func fold(into digest: inout Digest) { written.fold(into: &digest) }
+}
+
+extension LWWRegister.Written: WireValue {
+  @inlinable public var wireSize: Int { value.wireSize + at.wireSize }
+  @inlinable public func encode(into writer: inout WireWriter) {
+    value.encode(into: &writer)
+    at.encode(into: &writer)
+  }
+  @inlinable public static func decode(from reader: inout WireReader) throws(WireError) -> Self {
+    Self(value: try Value.decode(from: &reader), at: try HybridTimestamp.decode(from: &reader))
+  }
+  @inlinable public func fold(into digest: inout Digest) {
+    value.fold(into: &digest)
+    at.fold(into: &digest)
+  }
+}

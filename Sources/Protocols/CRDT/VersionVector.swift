@@ -1,0 +1,63 @@
+import FaultlinePrimitives
+
+/// The number of known changes of each replica, counted from its first one without a gap ("Detection of mutual
+/// inconsistency in distributed systems", Parker et al., 1983).
+public struct VersionVector: Sendable {
+  @usableFromInline var counts = AscendingMap<ReplicaID, UInt64>()
+
+  public init() {}
+
+  /// The number of known changes of a replica; 0 if there are none.
+  public subscript(replica: ReplicaID) -> UInt64 {
+    get { counts[replica] ?? 0 }
+    set { counts[replica] = newValue == 0 ? nil : newValue }
+  }
+
+  public func contains(_ dot: Dot) -> Bool { dot.number <= self[dot.replica] }
+
+  /// The replicas with at least one known change, in ascending order.
+  public var entries: some RandomAccessCollection<(replica: ReplicaID, count: UInt64)> {
+    counts.entries.lazy.map { (replica: $0.key, count: $0.value) }
+  }
+
+  /// Counts the next change of a replica, and returns its name.
+  public mutating func next(_ replica: ReplicaID) -> Dot {
+    let dot = Dot(replica, self[replica] + 1)
+    self[replica] = dot.number
+    return dot
+  }
+
+  /// Whether this vector contains all changes that the other one contains.
+  public func covers(_ other: VersionVector) -> Bool {
+    other.counts.entries.allSatisfy { $0.value <= self[$0.key] }
+  }
+
+  /// The part of this value that would change `known` in a merge.
+  package func subtracting(_ known: VersionVector) -> VersionVector {
+    var delta = VersionVector()
+    delta.counts = counts.exceeding(known.counts)
+    return delta
+  }
+}
+
+extension VersionVector: CRDT {
+  @discardableResult
+  public mutating func merge(_ other: VersionVector) -> Bool {
+    counts.join(other.counts) { max($1 ?? 0, $2 ?? 0) }
+  }
+
+  public var wireSize: Int { counts.wireSize }
+  public func encode(into writer: inout WireWriter) { counts.encode(into: &writer) }
+
+  public static func decode(from reader: inout WireReader) throws(WireError) -> VersionVector {
+    let position = reader.position
+    var vector = VersionVector()
+    vector.counts = try AscendingMap.decode(from: &reader)
+    guard vector.counts.entries.allSatisfy({ (1...Dot.highest).contains($0.value) }) else {
+      throw WireError(position: position, expected: "counts from 1 to 2⁶⁰")
+    }
+    return vector
+  }
+
+  public func fold(into digest: inout Digest) { counts.fold(into: &digest) }
+}

@@ -1,0 +1,100 @@
+#if Certificates
+import FaultlineIdentity
+import Synchronization
+
+/// Turns the SVIDs, roots, CRLs and OCSP responses of a simulation into real ones, and lets `Validator` judge their bytes.
+///
+/// Keys and signatures are random, but nothing leaves this type except the broken rule, so the run stays deterministic.
+package final class X509Verifier: SVIDVerifier {
+  private struct Issuer: Hashable {
+    let root: Root
+    var isForeign = false
+  }
+
+  private struct Statement: Hashable {
+    let content: RevocationStatement
+    let root: Root
+  }
+
+  /// What has been made so far, so that each SVID is issued once.
+  private struct Store {
+    let domain = try! TrustDomain("faultline.test")
+    var issuers: [Issuer: CertificateAuthority] = [:]
+    var chains: [SymbolicSVID: [[UInt8]]] = [:]
+    var validators: [[Root]: Validator] = [:]
+    var statements: [Statement: RevocationEvidence] = [:]
+
+    func id(_ host: UInt32) throws -> SPIFFEID { try SPIFFEID(domain, path: "/host/\(host)") }
+
+    mutating func authority(_ issuer: Issuer) throws -> CertificateAuthority {
+      if let known = issuers[issuer] { return known }
+      let root = try CertificateAuthority(
+        rootOf: domain, name: "root \(issuer.root.number)", validity: issuer.root.validity)
+      return issuers.keep(
+        try root.intermediate(name: "issuer \(issuer.root.number)", validity: issuer.root.validity), issuer)
+    }
+
+    mutating func chain(_ svid: SymbolicSVID) throws -> [[UInt8]] {
+      if let known = chains[svid] { return known }
+      let issuer = try authority(Issuer(root: svid.root, isForeign: svid.isForged))
+      return chains.keep(
+        try issuer.issue(
+          id(svid.subject), for: SigningKey().publicKey, serial: svid.serial, validity: svid.validity
+        ).chain, svid)
+    }
+
+    mutating func validator(_ roots: [Root]) throws -> Validator {
+      if let known = validators[roots] { return known }
+      let bundles = try roots.map { try authority(Issuer(root: $0)).bundle }
+      return validators.keep(try Validator(trusting: bundles, revocation: .off), roots)
+    }
+
+    mutating func evidence(_ content: RevocationStatement, for svid: SymbolicSVID) throws -> RevocationEvidence {
+      let statement = Statement(content: content, root: svid.root)
+      if let known = statements[statement] { return known }
+      if statements.count > 20_000 { statements = [:] }
+      let (issuer, time) = (try authority(Issuer(root: svid.root)), content.validity.notBefore)
+      guard let serial = content.serial else {
+        let revoked = Dictionary(uniqueKeysWithValues: content.revoked.map { ($0, time) })
+        let list = try issuer.revocationList(revoked, number: UInt64(time), validity: content.validity)
+        return statements.keep(RevocationEvidence(crls: [list]), statement)
+      }
+      let subject = try chain(
+        SymbolicSVID(serial: serial, subject: svid.subject, validity: svid.validity, root: svid.root))[0]
+      let response = try OCSPResponder(issuer).response(
+        about: subject, content.revoked.isEmpty ? .good : .revoked(at: time), validity: content.validity)
+      return statements.keep(RevocationEvidence(ocsp: [response]), statement)
+    }
+  }
+
+  private let store = Mutex(Store())
+
+  package init() {}
+
+  package func brokenRule(
+    of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
+    _ mode: RevocationMode,
+    at now: UnixTime
+  ) -> Refusal.Rule? {
+    store.withLock { store in
+      do {
+        var validator = try store.validator(roots)
+        (validator.revocation, validator.checksIntermediates) = (mode, false)
+        let evidence = try statement.map { try store.evidence($0, for: svid) } ?? RevocationEvidence()
+        _ = try validator.validate(store.chain(svid), expecting: [store.id(subject)], evidence: evidence, at: now)
+        return nil
+      } catch {
+        // A server whose clock shows 1970 cannot backdate a real certificate.
+        return (error as? Refusal)?.rule ?? .malformed
+      }
+    }
+  }
+}
+
+extension Dictionary {
+  fileprivate mutating func keep(_ value: Value, _ key: Key) -> Value {
+    self[key] = value
+    return value
+  }
+}
+#endif

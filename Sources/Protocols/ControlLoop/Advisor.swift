@@ -1,0 +1,180 @@
+import FaultlinePrimitives
+
+/// How a remedy is chosen.
+public enum Policy: String, Hashable, Sendable, CaseIterable {
+  /// Loops diagnose, and hand each incident over to an operator.
+  case none
+  /// The mildest untried remedy.
+  case rules
+  /// The remedy that has helped most often and soonest, and sometimes a random one.
+  case experience
+  /// The remedy that loses the fewest requests in a `Forecast`.
+  case whatIf = "what_if"
+}
+
+/// Where the loops run (Weyns et al., "On patterns for decentralized control in self-adaptive systems", 2013).
+public enum Arrangement: String, Hashable, Sendable, CaseIterable {
+  /// Each node has its own loop.
+  case node
+  /// One node of each region is the `Supervisor` of all of it.
+  case region
+  /// Each node has its own loop, which asks its region before a disruptive remedy. The central node takes over if the region does not
+  /// answer, or sees a storm.
+  case hierarchy
+  /// One node is the `Supervisor` of all.
+  case central
+
+  public var hasSupervisors: Bool { self == .region || self == .central }
+}
+
+/// A loop applies at most `remedies` disruptive remedies to one node within `window`.
+public struct RemedyLimit: Hashable, Sendable {
+  public package(set) var remedies = 3
+  public package(set) var window = Nanoseconds.seconds(6 * 3_600)
+
+  package init() {}
+}
+
+/// If `nodes` nodes need a disruptive remedy within `window`, they probably have one cause that such remedies do not remove. An operator
+/// is told, and has `pause` to act before the loops do. Each disruptive remedy waits for `window`, so that a storm is seen in time.
+public struct StormRule: Hashable, Sendable {
+  public package(set) var nodes = 3
+  public package(set) var window = Nanoseconds.seconds(5)
+  public package(set) var pause = Nanoseconds.seconds(120)
+
+  package init() {}
+}
+
+/// Asks which remedy to apply.
+public struct Question: Hashable, Sendable {
+  /// How often one advisor is asked before the next one. The next one does not know of a storm, so a lost message must not be enough.
+  public static let attempts: UInt8 = 3
+
+  public let asker: NodeID
+  public let incident: Incident.ID
+  /// The number of earlier questions about this choice that were not answered.
+  public let number: UInt8
+  public let cause: Cause
+  public let subject: NodeID
+  /// At least one, in the order of the rules.
+  public let remedies: [Remedy]
+  /// The host fills this in.
+  public var situation = Situation()
+
+  public init(
+    asker: NodeID, incident: Incident.ID, number: UInt8, cause: Cause, subject: NodeID, remedies: [Remedy]
+  ) {
+    precondition(!remedies.isEmpty, "there is something to choose")
+    (self.asker, self.incident, self.number) = (asker, incident, number)
+    (self.cause, self.subject, self.remedies) = (cause, subject, remedies)
+  }
+}
+
+/// The answer to a `Question`.
+public enum Advice: Hashable, Sendable {
+  case act(Remedy)
+  /// Ask the next advisor.
+  case escalate
+  /// Each remedy would do harm. Ask again after this time.
+  case wait(Nanoseconds)
+  /// The same, because of a storm on this many nodes.
+  case pause(Nanoseconds, nodes: Int)
+}
+
+extension LoopSettings {
+  func needsAdvice(on remedies: [Remedy]) -> Bool {
+    arrangement == .hierarchy || mayCauseStorm(remedies) || policy != .rules && remedies.count > 1
+  }
+
+  /// The time that an advisor takes for a question.
+  func time(toAnswer question: Question) -> Nanoseconds {
+    let simulations = policy == .whatIf && question.remedies.count > 1 ? question.remedies.count + 1 : 0
+    return max(
+      simulationTime * Int64(simulations), mayCauseStorm(question.remedies) ? storm?.window ?? .zero : .zero)
+  }
+
+  /// The rules choose the first remedy, and other policies any.
+  func mayCauseStorm(_ remedies: [Remedy]) -> Bool {
+    storm != nil && remedies.prefix(policy == .rules ? 1 : .max).contains(where: \.isDisruptive)
+  }
+}
+
+/// Answers the questions of one loop or of many, by the policy of the settings. A pure state machine: the host calls `answer` at
+/// `nextWake`.
+public struct Advisor: Hashable, Sendable {
+  private struct Pending: Hashable, Sendable {
+    let question: Question
+    let due: Instant
+  }
+
+  /// A node that needs a disruptive remedy.
+  private struct Patient: Hashable, Sendable {
+    let node: NodeID
+    var until: Instant
+    /// Whether it belongs to a storm of which an operator was told.
+    var isReported = false
+  }
+
+  private var pending: ContiguousArray<Pending> = []
+  private var patients: ContiguousArray<Patient> = []
+  private var pausedUntil = Instant(nanoseconds: .min)
+
+  public init() {}
+
+  public var nextWake: Instant? { pending.lazy.map(\.due).min() }
+
+  public mutating func take(_ question: Question, _ settings: LoopSettings, at now: Instant) {
+    pending.append(Pending(question: question, due: now + settings.time(toAnswer: question)))
+    guard let storm = settings.storm, settings.mayCauseStorm(question.remedies) else { return }
+    patients.removeAll { $0.until < now }
+    guard !patients.contains(where: { $0.node == question.subject }) else { return }
+    patients.append(Patient(node: question.subject, until: now + storm.window))
+    guard now < pausedUntil || patients.count(where: { !$0.isReported }) >= storm.nodes else { return }
+    if now >= pausedUntil { pausedUntil = now + storm.window + storm.pause }
+    // These nodes ask again when the pause is over, which is not a new storm.
+    for place in patients.indices {
+      (patients[place].until, patients[place].isReported) = (pausedUntil + storm.pause, true)
+    }
+  }
+
+  /// Answers the questions that are due.
+  ///
+  /// - Parameter draw: returns a random number below its argument.
+  public mutating func answer(
+    at now: Instant, _ experience: Experience, _ settings: LoopSettings, draw: (UInt64) -> UInt64
+  ) -> [(question: Question, advice: Advice)] {
+    let due = pending.filter { $0.due <= now }.map(\.question)
+    pending.removeAll { $0.due <= now }
+    return due.map { question in
+      let advice = Self.choose(question, experience, settings, draw)
+      guard now < pausedUntil, case .act(let remedy) = advice, remedy.isDisruptive else {
+        return (question, advice)
+      }
+      if settings.arrangement == .hierarchy, question.number < Question.attempts { return (question, .escalate) }
+      return (question, .pause(pausedUntil - now, nodes: patients.count))
+    }
+  }
+
+  private static func choose(
+    _ question: Question, _ experience: Experience, _ settings: LoopSettings, _ draw: (UInt64) -> UInt64
+  ) -> Advice {
+    let remedies = question.remedies
+    guard remedies.count > 1 else { return .act(remedies[0]) }
+    switch settings.policy {
+    case .none, .rules: return .act(remedies[0])
+    case .experience:
+      if Int64(draw(1_000_000)) < settings.exploration { return .act(remedies[Int(draw(UInt64(remedies.count)))]) }
+      let scores = remedies.map {
+        experience[question.cause, $0].score(floor: settings.chanceFloor, expected: settings.remedyTimeout)
+      }
+      return .act(remedies[scores.firstIndex { $0 == scores.max() } ?? 0])
+    case .whatIf:
+      let forecast = Forecast(question, experience, settings)
+      let losses = remedies.map(forecast.loss)
+      let least = losses.min() ?? 0
+      // The model is not exact, so a small gain justifies neither a more drastic remedy nor doing nothing.
+      guard least <= forecast.loss(after: nil) + Forecast.tolerance else { return .wait(settings.remedyTimeout) }
+      return .act(remedies[losses.firstIndex { $0 <= least + Forecast.tolerance } ?? 0])
+    }
+  }
+}

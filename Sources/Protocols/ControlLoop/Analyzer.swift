@@ -1,0 +1,137 @@
+import FaultlinePrimitives
+
+/// What an analysis needs besides the readings.
+struct Outlook {
+  let id: NodeID
+  /// The time of the analysis, or of the sample.
+  let at: Instant
+  /// The age at which a sample counts as missing.
+  let staleAfter: Nanoseconds
+  let thresholds: Thresholds
+
+  /// Whether the reading describes the present state. A reading that is not fresh counts as missing: it neither
+  /// confirms nor excludes a fault.
+  func isFresh(_ reading: Reading) -> Bool { reading.series.metric.isCondition || at - reading.at < staleAfter }
+}
+
+/// The Analyze phase: finds out which series are symptoms, and which causes explain them.
+public struct Analyzer: Hashable, Sendable {
+  /// A series with an abnormal value.
+  struct Symptom: Hashable, Sendable {
+    let series: Series
+    var isConfirmed = false
+    /// The number of consecutive samples that would change `isConfirmed`: above the limit before the symptom is
+    /// confirmed, clearly below it afterwards.
+    var run: UInt8 = 0
+  }
+
+  /// In ascending order of series.
+  var symptoms: ContiguousArray<Symptom> = []
+  /// Whether the node's own work explains the processor load; nil if the load is not a symptom.
+  var isExplained: Bool?
+  var recovery = Recovery()
+
+  /// Whether there is nothing to analyze: no series is abnormal, and the node is not out of service.
+  var isQuiet: Bool { symptoms.isEmpty && !recovery.isOut }
+
+  /// Whether a series exceeds its limit but is not yet a confirmed symptom.
+  var isSuspicious: Bool { symptoms.contains { !$0.isConfirmed } }
+
+  /// Whether the series is a confirmed symptom.
+  public func isSymptom(_ series: Series) -> Bool { symptoms.contains { $0.series == series && $0.isConfirmed } }
+
+  // MARK: Symptoms
+
+  /// Evaluates a new sample. Returns whether it is normal.
+  mutating func check(_ reading: Reading, _ settings: LoopSettings, _ outlook: Outlook) -> Bool {
+    let series = reading.series
+    switch series.metric {
+    case .liveness where series.subject == outlook.id: return true
+    case .liveness, .validity, .attestation, .trust, .demand:
+      if reading.value > 0 {
+        forget(series)
+        return true
+      }
+      if !isSymptom(series) { insert(Symptom(series: series, isConfirmed: true)) }
+      return false
+    case .cpu, .memory, .queue: guard series.subject == outlook.id else { return true }
+    case .loss: guard series.subject != outlook.id else { return true }
+    case .latency, .upstream, .nameService, .disk: break
+    case .ownCPU, .service: return true
+    }
+    guard let limit = settings.limit(of: reading, outlook.thresholds) else { return true }
+    let isBreach = reading.value > limit
+    guard let place = symptoms.firstIndex(where: { $0.series == series }) else {
+      if isBreach { insert(Symptom(series: series, run: 1)) }
+      return !isBreach
+    }
+    // Samples with a gap between them are not consecutive.
+    if reading.gap >= outlook.staleAfter { symptoms[place].run = 0 }
+    if symptoms[place].isConfirmed {
+      let isEnd = reading.value < limit * settings.endShare / 1_000_000
+      symptoms[place].run = isEnd ? symptoms[place].run + 1 : 0
+      if symptoms[place].run >= settings.confirmations { symptoms.remove(at: place) }
+    } else if isBreach {
+      symptoms[place].run += 1
+      if symptoms[place].run >= settings.confirmations {
+        symptoms[place].isConfirmed = true
+        symptoms[place].run = 0
+      }
+    } else {
+      symptoms.remove(at: place)
+      return true
+    }
+    return false
+  }
+
+  mutating func forget(_ series: Series) { symptoms.removeAll { $0.series == series } }
+
+  private mutating func insert(_ symptom: Symptom) {
+    let place = symptoms.firstIndex { $0.series > symptom.series } ?? symptoms.count
+    symptoms.insert(symptom, at: place)
+  }
+}
+
+/// Decides when a node that is out of service has recovered.
+struct Recovery: Hashable, Sendable {
+  /// The number of relapses that count. Each doubles the time for which the node must be healthy, so that it grows up
+  /// to 2³ times.
+  static let maximalRelapses: UInt8 = 3
+
+  private(set) var isOut = false
+  private var relapses: UInt8 = 0
+  private var backAt: Instant?
+  private var healthySince: Instant?
+  /// The next time at which the node may have recovered even without new samples.
+  private(set) var nextLook: Instant?
+
+  /// Updates the state after an analysis. Returns whether the node has recovered.
+  mutating func update(isOut: Bool, isHealthy: Bool, at now: Instant, _ settings: LoopSettings) -> Bool {
+    nextLook = nil
+    if isOut != self.isOut { serviceChanged(at: now, settings) }
+    guard isOut, isHealthy else {
+      healthySince = nil
+      return false
+    }
+    let since = healthySince ?? now
+    healthySince = since
+    let end = since + settings.wellFor * Int64(1 << relapses)
+    if end > now { nextLook = end }
+    return end <= now
+  }
+
+  private mutating func serviceChanged(at now: Instant, _ settings: LoopSettings) {
+    isOut.toggle()
+    if isOut {
+      let isRelapse = backAt.map { now - $0 < settings.relapseWindow } ?? false
+      relapses = isRelapse ? min(relapses + 1, Self.maximalRelapses) : 0
+    } else {
+      backAt = now
+    }
+  }
+}
+
+extension Instant? {
+  /// The time relative to `now`, for a digest.
+  func folded(at now: Instant) -> UInt64 { map { ($0 - now).folded } ?? UInt64(bitPattern: .min) }
+}

@@ -1,0 +1,111 @@
+import FaultlinePrimitives
+
+/// Learned thresholds in ppm of their defaults, from 900,000 to 1,000,000. They can make a node more sensitive than the
+/// defaults, but never less.
+public struct Thresholds: Hashable, Sendable {
+  public static let range: ClosedRange<Int64> = 900_000...1_000_000
+
+  private var cpu: Int32 = 1_000_000
+  private var memory: Int32 = 1_000_000
+  private var queue: Int32 = 1_000_000
+  private var latency: Int32 = 1_000_000
+  private var loss: Int32 = 1_000_000
+
+  public init() {}
+
+  /// In ppm of the default. Values out of range are clamped. Setting a metric that has no threshold has no effect.
+  public subscript(metric: Metric) -> Int64 {
+    get {
+      switch metric {
+      case .cpu: Int64(cpu)
+      case .memory: Int64(memory)
+      case .queue: Int64(queue)
+      case .latency: Int64(latency)
+      case .loss: Int64(loss)
+      default: Self.range.upperBound
+      }
+    }
+    set {
+      let share = Int32(min(max(newValue, Self.range.lowerBound), Self.range.upperBound))
+      switch metric {
+      case .cpu: cpu = share
+      case .memory: memory = share
+      case .queue: queue = share
+      case .latency: latency = share
+      case .loss: loss = share
+      default: break
+      }
+    }
+  }
+}
+
+/// What the group has learned from earlier incidents. The host stores it, and adds what the loop reports as `checked`
+/// and as `threshold`.
+public struct Experience: Hashable, Sendable {
+  /// The results of one remedy against one cause.
+  public struct Record: Hashable, Sendable {
+    public var tries: Int64
+    public var successes: Int64
+    /// The total time from the first attempt to the verdict, over all successes; in ms.
+    public var milliseconds: Int64
+
+    public init(tries: Int64 = 0, successes: Int64 = 0, milliseconds: Int64 = 0) {
+      self.tries = tries
+      self.successes = successes
+      self.milliseconds = milliseconds
+    }
+
+    /// The chance that the next try helps, by Laplace's rule of succession. It is at least `floor`, so that a series of failures
+    /// does not make the group unlearn a remedy for good.
+    ///
+    /// - Parameter floor: in ppm.
+    public func chance(floor: Int64) -> Double {
+      max((Double(min(successes, tries)) + 1) / (Double(tries) + 2), Double(floor) / 1e6)
+    }
+
+    /// The chance of success divided by the mean time of a success, which counts as at least 0.1 s.
+    ///
+    /// - Parameter expected: counts as the time of one more success, so that a remedy without any has a score too.
+    public func score(floor: Int64, expected: Nanoseconds) -> Double {
+      chance(floor: floor) / max((Double(milliseconds) / 1e3 + expected.seconds) / (Double(successes) + 1), 0.1)
+    }
+  }
+
+  private struct Pair: Hashable, Sendable {
+    let cause: Cause
+    let remedy: Remedy
+  }
+
+  public var thresholds = Thresholds()
+  private var records: [Pair: Record] = [:]
+
+  public init() {}
+
+  public subscript(cause: Cause, remedy: Remedy) -> Record {
+    get { records[Pair(cause: cause, remedy: remedy)] ?? Record() }
+    set { records[Pair(cause: cause, remedy: remedy)] = newValue }
+  }
+}
+
+/// What the host knows at the time of a cycle.
+public struct LoopContext: Hashable, Sendable {
+  public var experience: Experience
+  /// Whether this node is responsible for acting on dead peers.
+  public var isDecider: Bool
+  /// Whether this node is failed over or quarantined.
+  public var isOutOfService: Bool
+  /// The peers that are out of service, in any order. Only used by the decider.
+  public var outOfService: [NodeID]
+  /// Which of `scaleUp` and `clearCache` are possible now.
+  public var possible: RemedySet = []
+
+  public init(
+    experience: Experience = Experience(), isDecider: Bool = false, isOutOfService: Bool = false,
+    outOfService: [NodeID] = []
+  ) {
+    self.experience = experience
+    self.isDecider = isDecider
+    self.isOutOfService = isOutOfService
+    self.outOfService = outOfService
+  }
+}

@@ -1,0 +1,103 @@
+import FaultlinePrimitives
+
+/// The failure detector: one probe in each period, and indirect probes by proxies if it is not acknowledged in time
+/// (section 3.1); the selection of targets (sections 3.1 and 4.3); and Lifeguard's local health.
+extension Membership {
+  // MARK: Periods
+
+  mutating func beginPeriod(at now: Instant, _ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
+    if let probe {
+      // Neither the target nor a proxy has answered for the whole period.
+      health = min(health + 1, settings.localHealthLimit)
+      if settings.probesSuspect { accuse(probe.target, at: now, &actions) }
+      self.probe = nil
+    }
+    sequence &+= 1
+    actions.append(.setTimer(.period, after: settings.period * Int64(1 + health)))
+    if let target = nextTarget(&draws) {
+      probe = Probe(target: target)
+      actions.append(.setTimer(.probeTimeout, after: settings.probeTimeout * Int64(1 + health)))
+      send(.ping, sequence: sequence, initiator: id, target: target, to: target, &actions)
+    }
+    if settings.deadContactInterval > 0 { contactDead(&draws, &actions) }
+  }
+
+  /// The ack is late. Asks proxies to probe the target, since they may reach it even if this member does not.
+  mutating func askProxies(_ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
+    guard let probe, !probe.isIndirect, roster.claim(about: probe.target).status != .dead else { return }
+    self.probe?.isIndirect = true
+    for proxy in drawProxies(for: probe.target, &draws) {
+      send(.pingRequest, sequence: sequence, initiator: id, target: probe.target, to: proxy, &actions)
+    }
+  }
+
+  /// Handles an ack of this member's own probe, from the target or relayed by a proxy. The ack does not end a suspicion
+  /// of the target; only a higher incarnation of the target does (section 4.2).
+  mutating func acknowledge(_ ack: Message, _ actions: inout Outbox<Action>) {
+    // An ack of an earlier period is too late.
+    guard let probe, ack.sequence == sequence, ack.target == probe.target else { return }
+    self.probe = nil
+    health = max(0, health - 1)
+    if !probe.isIndirect { actions.append(.cancelTimer(.probeTimeout)) }
+  }
+
+  /// Every `deadContactInterval` periods, pings a random member that is considered dead. If that member is alive, it
+  /// refutes its death, and its ack carries the refutation. Another one is then pinged in the next period.
+  private mutating func contactDead(_ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
+    sinceDeadContact = min(sinceDeadContact + 1, settings.deadContactInterval)
+    guard sinceDeadContact == settings.deadContactInterval, roster.dead > 0,
+      let other = roster.deadMember(ranked: Int(draws.draw(below: UInt64(roster.dead))))
+    else { return }
+    sinceDeadContact = 0
+    send(.ping, sequence: sequence, initiator: id, target: other, to: other, &actions)
+  }
+
+  // MARK: Targets
+
+  /// The number of other members that are not considered dead.
+  private var candidates: Int { members - 1 - roster.dead }
+
+  private mutating func nextTarget(_ draws: inout some DrawSource) -> NodeID? {
+    guard candidates > 0 else { return nil }
+    switch settings.targetSelection {
+    case .random:
+      let rank = draws.draw(below: UInt64(candidates))
+      if roster.dead == 0 { return other(UInt32(rank)) }
+      return roster.member(ranked: Int(rank), without: [id])
+    case .roundRobin:
+      // The loop ends, because every full pass contains a candidate.
+      while true {
+        let order: Permutation
+        if let pass, turn < pass.count {
+          order = pass
+        } else {
+          order = Permutation(count: UInt32(members - 1), key: draws.draw(below: 1 << 63))
+          pass = order
+          turn = 0
+        }
+        let target = other(order[turn])
+        turn += 1
+        if roster.dead == 0 || roster.claim(about: target).status != .dead { return target }
+      }
+    }
+  }
+
+  /// The other member at index `rank`, with this member left out of the count.
+  private func other(_ rank: UInt32) -> NodeID { NodeID(rank < id.rawValue ? rank : rank + 1) }
+
+  /// Draws up to `settings.proxies` different members that are not considered dead, without this one and the target,
+  /// and returns them in the order in which they were drawn.
+  ///
+  /// - Precondition: the target is not considered dead.
+  private func drawProxies(for target: NodeID, _ draws: inout some DrawSource) -> ContiguousArray<NodeID> {
+    var excluded: ContiguousArray = [min(id, target), max(id, target)]
+    var drawn: ContiguousArray<NodeID> = []
+    while drawn.count < settings.proxies, excluded.count < members - roster.dead {
+      let left = members - roster.dead - excluded.count
+      let node = roster.member(ranked: Int(draws.draw(below: UInt64(left))), without: excluded)
+      drawn.append(node)
+      excluded.insert(node, at: excluded.firstIndex { node < $0 } ?? excluded.count)
+    }
+    return drawn
+  }
+}

@@ -1,0 +1,136 @@
+import FaultlinePrimitives
+
+/// Dissemination by piggybacking (section 4.1), and suspicions and their refutation (section 4.2).
+extension Membership {
+  // MARK: Learning
+
+  mutating func learn(_ update: Update, _ evidence: Evidence, at now: Instant, _ actions: inout Outbox<Action>) {
+    if update.node == id {
+      handleClaimAboutSelf(update, &actions)
+      return
+    }
+    guard isMember(update.node) else { return }
+    guard let former = roster.take(update.accused(by: nil)) else { return confirm(update) }
+    pendingUpdates.add(update, first: false)
+    if former == .suspect {
+      suspicions.removeAll { $0.node == update.node }
+      // Frees the memory, since thousands of members can be idle at the same time.
+      if suspicions.isEmpty { suspicions = [] }
+    }
+    switch update.status {
+    case .alive:
+      // What kept this member from hearing of it may have kept it from others too, so that the next period contacts
+      // another one.
+      if former == .dead { sinceDeadContact = settings.deadContactInterval }
+      if former != .alive { actions.append(.alive(update.node, after: former)) }
+    case .suspect:
+      // A dead member that becomes suspect in a higher incarnation has been alive in between.
+      schedule(Suspicion(node: update.node, since: now, accusers: update.accuser.map { [$0] } ?? [], end: now))
+      if former != .suspect { actions.append(.suspected(update.node, evidence)) }
+    case .dead: if former != .dead { actions.append(.confirmed(update.node, evidence)) }
+    }
+  }
+
+  /// Handles a claim about this member itself.
+  private mutating func handleClaimAboutSelf(_ update: Update, _ actions: inout Outbox<Action>) {
+    guard update.status != .alive else {
+      // The incarnation dates from before a restart, which this member does not remember.
+      incarnation = max(incarnation, update.incarnation)
+      return
+    }
+    if update.incarnation >= incarnation {
+      // There is no higher incarnation to refute the claim with. Only damaged messages can lead to this.
+      guard update.incarnation < .max else { return }
+      incarnation = update.incarnation + 1
+      // A member that is suspected without cause is usually slow itself.
+      health = min(health + 1, settings.localHealthLimit)
+      actions.append(.refuted(incarnation: incarnation))
+    }
+    // Also sent if the claim is outdated: the sender has missed the earlier refutation, which may no longer be
+    // spreading.
+    pendingUpdates.add(Update(id, .alive, incarnation: incarnation), first: true)
+  }
+
+  // MARK: Suspicions
+
+  /// This member's own detector has failed to reach another one. That does not override a running suspicion or a death.
+  mutating func accuse(_ member: NodeID, at now: Instant, _ actions: inout Outbox<Action>) {
+    let claim = roster.claim(about: member)
+    let isFinal = settings.suspicionMultiplier == 0 && claim.status == .alive
+    let isNamed = !isFinal && settings.suspicionFormula == .memberlist
+    let update = Update(member, isFinal ? .dead : .suspect, incarnation: claim.incarnation)
+    learn(update.accused(by: isNamed ? id : nil), .own, at: now, &actions)
+  }
+
+  /// A new accuser shortens a running suspicion, and is passed on.
+  private mutating func confirm(_ update: Update) {
+    guard let accuser = update.accuser, roster.claim(about: update.node) == update.accused(by: nil),
+      let place = suspicions.firstIndex(where: { $0.node == update.node }),
+      !suspicions[place].accusers.contains(accuser),
+      suspicions[place].accusers.count <= settings.expectedConfirmations(members: members)
+    else { return }
+    var suspicion = suspicions.remove(at: place)
+    suspicion.accusers.append(accuser)
+    schedule(suspicion)
+    pendingUpdates.add(update, first: false)
+  }
+
+  private mutating func schedule(_ suspicion: Suspicion) {
+    var suspicion = suspicion
+    suspicion.end =
+      suspicion.since
+      + settings.suspicionTimeout(members: members, confirmations: max(0, suspicion.accusers.count - 1))
+    suspicions.insert(suspicion, at: suspicions.indices.partitioningIndex { suspicions[$0].end > suspicion.end })
+  }
+
+  /// Keeps the suspicion timer set to the end of the first suspicion.
+  mutating func updateSuspicionTimer(at now: Instant, _ actions: inout Outbox<Action>) {
+    let due = suspicions.first?.end
+    guard due != suspicionDue else { return }
+    suspicionDue = due
+    if let due {
+      actions.append(.setTimer(.suspicion, after: max(.zero, due - now)))
+    } else {
+      actions.append(.cancelTimer(.suspicion))
+    }
+  }
+
+  // MARK: Sending
+
+  /// Sends the next message of the probe that `message` belongs to.
+  mutating func send(
+    _ form: Message.Form, in message: Message, to receiver: NodeID, correcting claims: [Update] = [],
+    _ actions: inout Outbox<Action>
+  ) {
+    send(
+      form, sequence: message.sequence, initiator: message.initiator, target: message.target, to: receiver,
+      correcting: claims, &actions)
+  }
+
+  /// - Parameter claims: what the receiver has claimed. It is told the later claims that it has missed.
+  mutating func send(
+    _ form: Message.Form, sequence: UInt32, initiator: NodeID, target: NodeID, to receiver: NodeID,
+    correcting claims: [Update] = [], _ actions: inout Outbox<Action>
+  ) {
+    var updates: [Update] = []
+    if !pendingUpdates.isEmpty {
+      updates.reserveCapacity(min(settings.updatesPerMessage, pendingUpdates.items.count + 1))
+    }
+    // A receiver that is considered suspect or dead is told so first, because it has to refute that.
+    if roster.suspects + roster.dead > 0 {
+      let claim = roster.claim(about: receiver)
+      if claim.status != .alive { updates.append(claim) }
+    }
+    // The later claims may no longer be spreading. Without them the receiver could declare a member dead that has
+    // refuted its suspicion long ago.
+    for claim in claims where isMember(claim.node) && updates.count < settings.updatesPerMessage {
+      let held = self.claim(about: claim.node)
+      if held.overrides(claim), !updates.contains(where: { $0.node == held.node }) { updates.append(held) }
+    }
+    pendingUpdates.take(
+      settings.updatesPerMessage - updates.count, limit: UInt16(settings.transmissions(members: members)),
+      into: &updates)
+    let message = Message(form, sequence: sequence, initiator: initiator, target: target, updates: updates)
+    actions.append(.send(message, to: receiver))
+  }
+}

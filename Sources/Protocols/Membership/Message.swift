@@ -1,0 +1,31 @@
+import FaultlinePrimitives
+
+extension Membership {
+  /// One of the paper's three messages. Each names the initiator and the target of its probe, so that a proxy does not
+  /// have to remember what it relays.
+  public struct Message: Hashable, Sendable {
+    public enum Form: UInt8, Hashable, Sendable, CaseIterable {
+      case ping, ack
+      /// The paper's ping-req: asks the receiver to ping the target.
+      case pingRequest
+    }
+
+    public let form: Form
+    /// The number of the initiator's protocol period.
+    public let sequence: UInt32
+    /// The member that started the probe.
+    public let initiator: NodeID
+    /// The member that is probed.
+    public let target: NodeID
+    /// The piggybacked updates (section 4.1), at most 255.
+    public let updates: [Update]
+
+    public init(_ form: Form, sequence: UInt32, initiator: NodeID, target: NodeID, updates: [Update] = []) {
+      self.form = form
+      self.sequence = sequence
+      self.initiator = initiator
+      self.target = target
+      self.updates = updates
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import FaultlinePrimitives
+
+/// Capped exponential backoff with jitter. After a failure that follows k consecutive ones, the upper bound of the
+/// pause is `initial` · `factor`ᵏ, at most `longest`. The pause is a random value between (1 − `jitter`) times the
+/// bound and the bound.
+///
+/// A jitter of 1 is the "full jitter" of Brooker, "Exponential Backoff And Jitter" (2015), and one half is its "equal
+/// jitter". Without jitter, clients that failed together retry together.
+public struct Backoff: Hashable, Sendable {
+  /// The upper bound of the first pause.
+  public package(set) var initial: Nanoseconds
+  /// The factor by which the bound grows with each failure, in thousandths.
+  public package(set) var factorThousandths: UInt32
+  /// The limit of all pauses.
+  public package(set) var longest: Nanoseconds
+  /// The share of the bound that is random.
+  public package(set) var jitter: Ratio
+
+  /// - Precondition: `.zero < initial <= longest <= Distribution.longest`, the factor from 1 to 100.
+  public init(initial: Nanoseconds, factorThousandths: UInt32, longest: Nanoseconds, jitter: Ratio) {
+    precondition(initial > .zero && initial <= longest && longest <= Distribution.longest)
+    precondition(factorThousandths >= 1_000 && factorThousandths <= 100_000)
+    self.initial = initial
+    self.factorThousandths = factorThousandths
+    self.longest = longest
+    self.jitter = jitter
+  }
+
+  /// The distribution of the next pause.
+  ///
+  /// - Parameter failures: the number of consecutive failures before the latest one, each with its pause.
+  public func pause(after failures: UInt32) -> Distribution {
+    let bound = self.bound(after: failures)
+    let (high, low) = UInt64(bound.count).multipliedFullWidth(by: jitter.numerator)
+    // Not above the bound, because a ratio is at most 1.
+    let open = jitter.denominator.dividingFullWidth((high, low)).quotient
+    return open == 0 ? .constant(bound) : .uniform(bound - Nanoseconds(Int64(open)), bound)
+  }
+
+  private func bound(after failures: UInt32) -> Nanoseconds {
+    guard factorThousandths > 1_000 else { return initial }
+    var bound = UInt64(initial.count)
+    var left = failures
+    while left > 0, bound < UInt64(longest.count) {
+      let (high, low) = bound.multipliedFullWidth(by: UInt64(factorThousandths))
+      // If the quotient does not fit into 64 bits, it is above `longest`.
+      guard high < 1_000 else { return longest }
+      let next = UInt64(1_000).dividingFullWidth((high, low)).quotient
+      // With a small factor, a bound of a few nanoseconds is rounded down to itself and stops growing.
+      guard next > bound else { break }
+      bound = min(next, UInt64(longest.count))
+      left -= 1
+    }
+    return Nanoseconds(Int64(bound))
+  }
+
+  /// For a client's requests: 5 to 25 ms at first, doubled with each failure, at most 250 ms.
+  public static let ofCalls = Backoff(
+    initial: .milliseconds(25), factorThousandths: 2_000, longest: .milliseconds(250), jitter: Ratio(4, 5))
+
+  /// For connections that could not be established: at most one second at first, then 1.6 times as much each time, up
+  /// to two minutes, with a jitter of one fifth. The numbers are gRPC's (connection-backoff.md). gRPC, however,
+  /// measures a pause from the beginning of the previous attempt, and applies jitter in both directions.
+  public static let ofConnections = Backoff(
+    initial: .seconds(1), factorThousandths: 1_600, longest: .seconds(120), jitter: Ratio(1, 5))
+}

@@ -1,0 +1,127 @@
+import FaultlinePrimitives
+
+/// The members of a group and their roles (section 6; dissertation, chapter 4).
+///
+/// A membership change takes up to three configurations, each an entry of the log. In the first one, joining servers
+/// receive the log as learners, and `next` lists the future voters. Once the learners have caught up, the joint
+/// configuration needs a majority of both the old and the new voters. Then the new one is active alone. Every leader
+/// continues the change that it finds in its log, so that a change does not depend on the server that began it.
+public struct Configuration: Hashable, Sendable {
+  /// The voters, in ascending order.
+  public let voters: [NodeID]
+  /// The old voters, whose majority is needed too while the configuration is joint; empty otherwise.
+  public let outgoing: [NodeID]
+  /// Members that receive the log and do not vote, in ascending order.
+  public let learners: [NodeID]
+  /// The voters after the change that is in progress; empty if no change waits for learners.
+  public let next: [NodeID]
+
+  /// The lists may be in any order, and have no repeats. No learner is a voter.
+  public init(voters: [NodeID], outgoing: [NodeID] = [], learners: [NodeID] = [], next: [NodeID] = []) {
+    // A sorted list is shared instead of copied.
+    func ascending(_ nodes: [NodeID]) -> [NodeID] {
+      zip(nodes, nodes.dropFirst()).allSatisfy { $0 < $1 } ? nodes : nodes.sorted()
+    }
+    self.voters = ascending(voters)
+    self.outgoing = ascending(outgoing)
+    self.learners = ascending(learners)
+    self.next = ascending(next)
+  }
+
+  public var isJoint: Bool { !outgoing.isEmpty }
+
+  /// Whether no change is in progress.
+  public var isSettled: Bool { outgoing.isEmpty && next.isEmpty }
+
+  /// All members, in ascending order.
+  public var members: [NodeID] {
+    if isSettled, learners.isEmpty { return voters }
+    return Set(voters + outgoing + learners).sorted()
+  }
+
+  public func isVoter(_ node: NodeID) -> Bool { voters.contains(node) || outgoing.contains(node) }
+
+  // MARK: Changes
+
+  /// The first configuration of a change: one in which the joining servers are learners, the joint one if no server
+  /// joins, or the final one if the voters stay the same. nil if nothing would change.
+  ///
+  /// - Throws: the reason for which the change is impossible.
+  func beginning(_ change: MembershipChange) throws(MembershipRefusal) -> Configuration? {
+    guard case .become(let adding, let learning, let removing) = change else {
+      guard !isJoint else { throw .underWay }
+      // The learners stay.
+      return next.isEmpty ? nil : completed
+    }
+    if let twice = Self.repeated(adding + learning + removing) { throw .namedTwice(twice) }
+    for node in removing where !members.contains(node) { throw .notAMember(node) }
+    for node in learning where voters.contains(node) { throw .isAVoter(node) }
+    guard isSettled else { throw .underWay }
+    let leaving = Set(removing)
+    let voters = Set(self.voters).union(adding).subtracting(leaving).sorted()
+    guard !voters.isEmpty else { throw .noVoterLeft }
+    let learners = Set(self.learners).union(learning).subtracting(leaving).subtracting(adding).sorted()
+    guard voters.count + learners.count <= Self.mostServers else { throw .tooMany }
+    if voters == self.voters {
+      return learners == self.learners ? nil : Configuration(voters: voters, learners: learners)
+    }
+    // Future voters begin as learners. If there are none, the joint configuration can follow at once.
+    let joining = voters.filter { !self.voters.contains($0) }
+    if joining.isEmpty { return Configuration(voters: voters, outgoing: self.voters, learners: learners) }
+    return Configuration(voters: self.voters, learners: Set(learners).union(joining).sorted(), next: voters)
+  }
+
+  private static func repeated(_ nodes: [NodeID]) -> NodeID? {
+    var seen = Set<NodeID>()
+    return nodes.first { !seen.insert($0).inserted }
+  }
+
+  /// The learners that a change waits for.
+  var joining: [NodeID] { next.filter { !voters.contains($0) } }
+
+  /// The joint configuration. Servers that leave are no learners in it.
+  var joint: Configuration {
+    Configuration(voters: next, outgoing: voters, learners: learners.filter { !next.contains($0) })
+  }
+
+  /// The final configuration, which follows once the joint one is committed.
+  var completed: Configuration { Configuration(voters: voters, learners: learners) }
+}
+
+/// A requested membership change.
+public enum MembershipChange: Hashable, Sendable {
+  /// Servers that will be voters, learners, and no members.
+  case become(adding: [NodeID] = [], learning: [NodeID] = [], removing: [NodeID] = [])
+  /// Abandons a change that waits for learners. They stay learners.
+  case abandon
+}
+
+/// Why a membership change cannot begin.
+public enum MembershipRefusal: Error, Hashable, Sendable {
+  case notLeader
+  /// The leader has not committed an entry of its term yet, and does not know whether an earlier change is complete
+  /// (Ongaro, "bug in single-server membership changes", raft-dev, 2015).
+  case tooEarly
+  /// Another change is in progress.
+  case underWay
+  case namedTwice(NodeID)
+  case notAMember(NodeID)
+  /// A voter cannot become a learner.
+  case isAVoter(NodeID)
+  case noVoterLeft
+  /// More than 1,024 members.
+  case tooMany
+
+  public var summary: String {
+    switch self {
+    case .notLeader: "the server does not lead"
+    case .tooEarly: "the leader has not committed an entry of its own term yet"
+    case .underWay: "another change is under way"
+    case .namedTwice(let node): "\(node.name) is named twice"
+    case .notAMember(let node): "\(node.name) is no member"
+    case .isAVoter(let node): "\(node.name) votes, and cannot become a learner"
+    case .noVoterLeft: "no voter would be left"
+    case .tooMany: "there would be more than 1,024 members"
+    }
+  }
+}

@@ -1,0 +1,119 @@
+import FaultlinePrimitives
+
+/// A term number; 0 is before the first election.
+public typealias Term = UInt64
+/// A position in the log, from 1; 0 is before the first entry.
+public typealias LogIndex = UInt64
+
+/// An entry of the replicated log. Only the program interprets its command.
+///
+/// The leader creates an entry once; logs, messages and disks share it. Each reference takes eight bytes.
+public struct Entry: Hashable, @unchecked Sendable {
+  @usableFromInline let storage: EntryStorage
+
+  /// - Parameter command: opaque bytes; empty for the no-op with which a leader's term begins.
+  public init(term: Term, command: [UInt8]) { self.init(term: term, command: command, isConfiguration: false) }
+
+  /// A configuration, which is active as soon as a server has appended it (section 6).
+  public init(term: Term, configuration: Configuration) {
+    self.init(term: term, command: configuration.bytes, isConfiguration: true)
+  }
+
+  private init(term: Term, command: [UInt8], isConfiguration: Bool) {
+    var digest = Digest()
+    digest.fold(isConfiguration ? term | Self.configurationMark : term)
+    digest.fold(bytes: command)
+    let fingerprint = digest.words.high
+    storage = command.withUnsafeBytes {
+      EntryStorage.make(term: term, fingerprint: fingerprint, isConfiguration: isConfiguration, $0)
+    }
+  }
+
+  /// Marks an entry whose command is a configuration. No term is this high.
+  static let configurationMark: UInt64 = 1 << 63
+
+  /// A substitute for an entry of which a snapshot has kept only a part of the command and the fingerprint.
+  ///
+  /// - Parameter fingerprint: of the original entry.
+  public init(standingFor fingerprint: UInt64, bytes: UnsafeRawBufferPointer) {
+    storage = EntryStorage.make(term: 0, fingerprint: fingerprint, isConfiguration: false, bytes)
+  }
+
+  public static func noop(term: Term) -> Entry { Entry(term: term, command: []) }
+
+  @inlinable
+  public var term: Term { storage.head.pointee.term }
+
+  /// A hash of term and command, computed once so that digests and checkers need not read the command again.
+  @inlinable
+  public var fingerprint: UInt64 { storage.head.pointee.fingerprint }
+
+  /// The size of the command in bytes.
+  @inlinable
+  public var count: Int { storage.head.pointee.count }
+
+  @inlinable
+  public var isNoop: Bool { count == 0 }
+
+  @inlinable
+  public var isConfiguration: Bool { storage.head.pointee.isConfiguration }
+
+  /// nil if the entry has another command.
+  public var configuration: Configuration? { isConfiguration ? Configuration(bytes: command) : nil }
+
+  /// A copy of the command's bytes.
+  public var command: [UInt8] { withCommand { Array($0) } }
+
+  /// Calls `body` with the command's bytes, which are valid during the call.
+  @inlinable
+  public func withCommand<R, E: Error>(_ body: (UnsafeRawBufferPointer) throws(E) -> R) throws(E) -> R {
+    let start = storage.bytes
+    defer { withExtendedLifetime(storage) {} }
+    return try body(UnsafeRawBufferPointer(start: start, count: count))
+  }
+
+  /// The size of the entry in a message and on disk: term, length and command.
+  @inlinable
+  public var wireSize: Int { 12 + count }
+
+  public static func == (left: Entry, right: Entry) -> Bool {
+    if left.storage === right.storage { return true }
+    guard left.fingerprint == right.fingerprint, left.term == right.term, left.count == right.count,
+      left.isConfiguration == right.isConfiguration
+    else { return false }
+    return left.withCommand { mine in right.withCommand { mine.elementsEqual($0) } }
+  }
+  public func hash(into hasher: inout Hasher) { hasher.combine(fingerprint) }
+}
+
+/// The fields of an entry and its command in one allocation, because a log may have millions of entries. It is never
+/// written after it was created, so that threads can share it.
+@usableFromInline
+final class EntryStorage: ManagedBuffer<EntryStorage.Header, UInt8> {
+  @usableFromInline
+  struct Header {
+    @usableFromInline let term: Term
+    @usableFromInline let fingerprint: UInt64
+    @usableFromInline let count: Int
+    @usableFromInline let isConfiguration: Bool
+  }
+
+  static func make(
+    term: Term, fingerprint: UInt64, isConfiguration: Bool, _ command: UnsafeRawBufferPointer
+  ) -> EntryStorage {
+    let buffer = create(minimumCapacity: command.count) { _ in
+      Header(term: term, fingerprint: fingerprint, count: command.count, isConfiguration: isConfiguration)
+    }
+    buffer.withUnsafeMutablePointerToElements { bytes in
+      UnsafeMutableRawBufferPointer(start: bytes, count: command.count).copyMemory(from: command)
+    }
+    return unsafeDowncast(buffer, to: EntryStorage.self)
+  }
+
+  // A pointer, because a property would be checked for exclusive access each time although nothing is ever written.
+  @inlinable
+  var head: UnsafeMutablePointer<Header> { withUnsafeMutablePointerToHeader { $0 } }
+
+  @inlinable
+  var bytes: UnsafeMutablePointer<UInt8> { withUnsafeMutablePointerToElements { $0 } }
+}

@@ -1,0 +1,224 @@
+import FaultlinePrimitives
+
+/// The messages of the paper's figure 2, and those of the dissertation. The envelope names the sender.
+public enum Message: Hashable, Sendable {
+  case requestVote(RequestVote)
+  case voteReply(VoteReply)
+  case appendEntries(AppendEntries)
+  case appendReply(AppendReply)
+  /// A follower asks for the index that it must have applied before it answers reads (dissertation, 6.4). `ticket` is
+  /// the latest of its reads that this covers. A server never uses a ticket twice, even after a restart.
+  case readIndex(term: Term, ticket: ReadTicket)
+  /// `index` is nil if the receiver could not confirm the reads: it is not the leader, or has too many reads.
+  case readIndexReply(term: Term, ticket: ReadTicket, index: LogIndex?)
+  // Indirect, so that the other cases stay small.
+  indirect case installSnapshot(InstallSnapshot)
+  case snapshotReply(SnapshotReply)
+  case timeoutNow(TimeoutNow)
+
+  public var term: Term {
+    switch self {
+    case .requestVote(let message): message.term
+    case .voteReply(let message): message.term
+    case .appendEntries(let message): message.term
+    case .appendReply(let message): message.term
+    case .readIndex(let term, _), .readIndexReply(let term, _, _): term
+    case .installSnapshot(let message): message.term
+    case .snapshotReply(let message): message.term
+    case .timeoutNow(let message): message.term
+    }
+  }
+
+  /// The same message, but a rejection lets the leader step back by one entry only.
+  public consuming func withoutHint() -> Message {
+    guard case .appendReply(let reply) = self else { return self }
+    return .appendReply(AppendReply(term: reply.term, stamp: reply.stamp, result: reply.result.withoutHint))
+  }
+
+  /// Whether the message carries a term that its sender has not entered: a pre-vote request, or a granted pre-vote.
+  var termIsHypothetical: Bool {
+    switch self {
+    case .requestVote(let message): message.isPreVote
+    case .voteReply(let message): message.isPreVote && message.granted
+    default: false
+    }
+  }
+}
+
+public struct RequestVote: Hashable, Sendable {
+  /// In a pre-vote, the term that the sender would enter.
+  public var term: Term
+  public var lastIndex: LogIndex
+  public var lastTerm: Term
+  /// Whether this is a pre-vote (dissertation, 9.6).
+  public var isPreVote: Bool
+  /// Whether the leader has asked for this election. Voters then take part although they hear from the leader
+  /// (dissertation, 4.2.3).
+  public var isLeadershipTransfer: Bool
+
+  public init(
+    term: Term, lastIndex: LogIndex, lastTerm: Term, isPreVote: Bool = false, isLeadershipTransfer: Bool = false
+  ) {
+    self.term = term
+    self.lastIndex = lastIndex
+    self.lastTerm = lastTerm
+    self.isPreVote = isPreVote
+    self.isLeadershipTransfer = isLeadershipTransfer
+  }
+}
+
+public struct VoteReply: Hashable, Sendable {
+  /// The sender's term; for a granted pre-vote, the term of the request.
+  public var term: Term
+  public var granted: Bool
+  public var isPreVote: Bool
+
+  public init(term: Term, granted: Bool, isPreVote: Bool = false) {
+    self.term = term
+    self.granted = granted
+    self.isPreVote = isPreVote
+  }
+}
+
+/// Entries that follow the one at `previousIndex` of `previousTerm`; a heartbeat has none.
+public struct AppendEntries: Hashable, Sendable {
+  public var term: Term
+  public var previousIndex: LogIndex
+  public var previousTerm: Term
+  public var commit: LogIndex
+  public private(set) var stamp: Stamp
+  public var entries: ContiguousArray<Entry>
+
+  /// The leader's current round. An answer with this round confirms that the sender was the leader when the round
+  /// began.
+  public var round: UInt64 { stamp.round }
+
+  /// The incarnation in which the receiver has told the leader that it has lost entries; 0 if there is none.
+  public var repairedIncarnation: UInt64 { stamp.incarnation }
+}
+
+extension AppendEntries {
+  public init(
+    term: Term, previousIndex: LogIndex, previousTerm: Term, commit: LogIndex, round: UInt64 = 0,
+    repairedIncarnation: UInt64 = 0, entries: ContiguousArray<Entry>
+  ) {
+    let stamp = Stamp(round: round, incarnation: repairedIncarnation)
+    self.init(
+      term: term, previousIndex: previousIndex, previousTerm: previousTerm, commit: commit, stamp: stamp,
+      entries: entries)
+  }
+}
+
+/// A round, an incarnation and what the server has lost, packed into one word because messages are moved by the
+/// million.
+public struct Stamp: Hashable, Sendable {
+  public let rawValue: UInt64
+
+  /// nil for a word that no server creates.
+  public init?(rawValue: UInt64) {
+    guard DataLoss(rawValue: UInt8(rawValue >> 62)) != nil else { return nil }
+    self.rawValue = rawValue
+  }
+
+  /// - Precondition: `round` is below 2⁴⁰, which is a heartbeat each millisecond for thirty years, and `incarnation` below
+  ///   2²².
+  init(round: UInt64, incarnation: UInt64, lost: DataLoss = .nothing) {
+    precondition(round < 1 << 40 && incarnation < 1 << 22, "a server lives too long")
+    rawValue = round | incarnation << 40 | UInt64(lost.rawValue) << 62
+  }
+
+  public var round: UInt64 { rawValue & (1 << 40 - 1) }
+  public var incarnation: UInt64 { rawValue >> 40 & (1 << 22 - 1) }
+  public var lost: DataLoss { DataLoss(rawValue: UInt8(rawValue >> 62)) ?? .vote }
+}
+
+public struct AppendReply: Hashable, Sendable {
+  public enum Result: Hashable, Sendable {
+    /// The log is durable and equal to the leader's up to this index.
+    case matched(LogIndex)
+    /// The log has no entry at `previous` with the term of the request. `conflictTerm` is the term of the entry there,
+    /// or 0 if the log is shorter; `conflictIndex` is the first index of that term, or the one after the log's end
+    /// (section 5.3, the optimization at its end).
+    case rejected(previous: LogIndex, conflictTerm: Term, conflictIndex: LogIndex)
+    /// The sender's term is out of date.
+    case stale
+
+    /// A rejection that only says that the entry at `previous` is missing.
+    var withoutHint: Result {
+      guard case .rejected(let previous, _, _) = self else { return self }
+      return .rejected(previous: previous, conflictTerm: 0, conflictIndex: previous)
+    }
+  }
+
+  public var term: Term
+  public private(set) var stamp: Stamp
+  public var result: Result
+
+  /// The round of the message that this answers.
+  public var round: UInt64 { stamp.round }
+
+  /// The sender's incarnation. Answers of an earlier one are ignored.
+  public var incarnation: UInt64 { stamp.incarnation }
+  public var lost: DataLoss { stamp.lost }
+}
+
+extension AppendReply {
+  public init(term: Term, round: UInt64 = 0, incarnation: UInt64 = 1, lost: DataLoss = .nothing, result: Result) {
+    self.init(term: term, stamp: Stamp(round: round, incarnation: incarnation, lost: lost), result: result)
+  }
+}
+
+/// A piece of a snapshot (section 7). The piece is empty in a heartbeat during a transfer.
+public struct InstallSnapshot: Hashable, Sendable {
+  public var term: Term
+  public private(set) var stamp: Stamp
+  public var name: Snapshot.Name
+  /// The position of the piece within the content.
+  public var offset: UInt64
+  public var piece: [UInt8]
+
+  /// The leader's current round.
+  public var round: UInt64 { stamp.round }
+}
+
+extension InstallSnapshot {
+  public init(term: Term, round: UInt64, name: Snapshot.Name, offset: UInt64, piece: [UInt8]) {
+    self.init(term: term, stamp: Stamp(round: round, incarnation: 0), name: name, offset: offset, piece: piece)
+  }
+}
+
+/// How much of a snapshot the sender has. Once the snapshot is installed, the follower sends an AppendReply instead.
+public struct SnapshotReply: Hashable, Sendable {
+  public enum Result: Hashable, Sendable {
+    /// The follower has this many bytes from the beginning.
+    case holds(UInt64)
+    /// The snapshot is damaged or too large. The leader must begin again.
+    case refused
+    /// The sender's term is out of date.
+    case stale
+  }
+
+  public var term: Term
+  public private(set) var stamp: Stamp
+  /// The last index of the snapshot.
+  public var lastIndex: LogIndex
+  public var result: Result
+
+  public var round: UInt64 { stamp.round }
+  public var incarnation: UInt64 { stamp.incarnation }
+  public var lost: DataLoss { stamp.lost }
+}
+
+extension SnapshotReply {
+  public init(term: Term, round: UInt64, incarnation: UInt64, lost: DataLoss, lastIndex: LogIndex, result: Result) {
+    let stamp = Stamp(round: round, incarnation: incarnation, lost: lost)
+    self.init(term: term, stamp: stamp, lastIndex: lastIndex, result: result)
+  }
+}
+
+/// Asks the receiver to campaign at once, for a leadership transfer (dissertation, 3.10).
+public struct TimeoutNow: Hashable, Sendable {
+  public var term: Term
+
+  public init(term: Term) { self.term = term }
+}

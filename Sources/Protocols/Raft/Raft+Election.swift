@@ -1,0 +1,190 @@
+import FaultlinePrimitives
+
+/// Leader election (section 5.2) with the election restriction (section 5.4.1). Against unnecessary elections the
+/// dissertation adds pre-votes (9.6), and servers that ignore candidates while they hear from a leader (4.2.3).
+extension Raft {
+  // MARK: Candidates
+
+  /// Asks the voters whether this server could win an election, without entering a new term.
+  mutating func startPreVote(_ now: Instant, _ actions: inout Outbox<Action>) {
+    precondition(role != .leader, "a leader has no election timer")
+    role = .preCandidate
+    failReads(&actions)
+    leader = nil
+    tally = VoteTally(members: members.count)
+    setElectionTimer(now, &actions)
+    actions.append(.becamePreCandidate)
+    let request = RequestVote(term: term + 1, lastIndex: log.lastIndex, lastTerm: log.lastTerm, isPreVote: true)
+    for voter in otherVoters { actions.append(.send(.requestVote(request), to: voter, after: nil)) }
+    if let position { count(voteOf: position, granted: true, now, &actions) }
+  }
+
+  /// - Parameter isLeadershipTransfer: whether the leader has asked for this election.
+  mutating func campaign(isLeadershipTransfer: Bool = false, _ now: Instant, _ actions: inout Outbox<Action>) {
+    state = HardState(term: term + 1, vote: id, lost: state.lost)
+    role = .candidate
+    failReads(&actions)
+    leader = nil
+    tally = VoteTally(members: members.count)
+    save(&actions)
+    setElectionTimer(now, &actions)
+    actions.append(.becameCandidate)
+    let request = RequestVote(
+      term: term, lastIndex: log.lastIndex, lastTerm: log.lastTerm, isLeadershipTransfer: isLeadershipTransfer)
+    // The candidate votes for itself, and this vote must be durable before the request leaves.
+    for voter in otherVoters { actions.append(.send(.requestVote(request), to: voter, after: writes.latest)) }
+  }
+
+  /// Repeats the request for a voter that could not decode it. The older version cannot say that the leader asked for
+  /// the election.
+  mutating func repeatVoteRequest(to voter: NodeID, _ actions: inout Outbox<Action>) {
+    guard configuration.isVoter(voter) else { return }
+    let isPreVote = role == .preCandidate
+    let request = RequestVote(
+      term: isPreVote ? term + 1 : term, lastIndex: log.lastIndex, lastTerm: log.lastTerm, isPreVote: isPreVote)
+    actions.append(.send(.requestVote(request), to: voter, after: isPreVote ? nil : writes.latest))
+  }
+
+  /// The distribution of the next election timeout, which depends on whether this server is a candidate.
+  public var electionTimeout: Distribution {
+    guard role == .candidate || role == .preCandidate else { return rules.timing.electionTimeout }
+    guard refusals > 0, case .uniform(let low, let high) = rules.timing.candidateTimeout else {
+      return rules.timing.candidateTimeout
+    }
+    return .uniform(low * (1 << Int64(refusals)), high * (1 << Int64(refusals)))
+  }
+
+  /// Counts elections in which at least half of the others rejected this server. Rejected pre-votes do not count.
+  mutating func countRefusals() {
+    switch role {
+    // Ten doublings make the timeout a thousand times as long, which is enough.
+    case .candidate: if tally.refusing * 2 >= members.count - 1, refusals < 10 { refusals += 1 }
+    case .preCandidate: break
+    case .follower, .leader: refusals = 0
+    }
+  }
+
+  private var otherVoters: some Sequence<NodeID> {
+    let (id, configuration) = (id, configuration)
+    return members.lazy.filter { $0 != id && configuration.isVoter($0) }
+  }
+
+  mutating func handleVoteReply(
+    _ reply: VoteReply, from sender: NodeID, _ now: Instant, _ actions: inout Outbox<Action>
+  ) {
+    let counts =
+      reply.isPreVote
+      ? role == .preCandidate && reply.term == (reply.granted ? term + 1 : term)
+      : role == .candidate && reply.term == term
+    if counts, let peer = position(of: sender) { count(voteOf: peer, granted: reply.granted, now, &actions) }
+  }
+
+  mutating func count(voteOf member: Int, granted: Bool, _ now: Instant, _ actions: inout Outbox<Action>) {
+    tally.record(member: member, granted: granted)
+    guard tally.isWon(quorum) else { return }
+    if role == .preCandidate { campaign(now, &actions) } else if role == .candidate { becomeLeader(now, &actions) }
+  }
+
+  private mutating func becomeLeader(_ now: Instant, _ actions: inout Outbox<Action>) {
+    precondition(role == .candidate && state.vote == id, "a leader has voted for itself in this term")
+    role = .leader
+    leader = id
+    progress = ContiguousArray(repeating: Progress(next: log.lastIndex + 1, heardAt: now), count: members.count)
+    if let position { progress[position] = Progress(next: log.lastIndex + 1, match: writes.durable, heardAt: now) }
+    hasGivenUpLease = false
+    lastRoundEnd = log.lastIndex
+    lastRoundAt = now
+    bytesUncommitted = log.bytes(after: commit, through: log.lastIndex)
+    reads.reset()
+    actions.append(.cancelElectionTimer)
+    actions.append(.becameLeader)
+    // Entries of earlier terms are committed together with the first entry of this term (sections 5.4.2 and 8).
+    if rules.replicates { appendToOwnLog(.noop(term: term), &actions) }
+    beginRound(now, &actions)
+    actions.append(.setHeartbeatTimer)
+  }
+
+  // MARK: Voters
+
+  mutating func handleRequestVote(
+    _ request: RequestVote, from candidate: NodeID, _ now: Instant, _ actions: inout Outbox<Action>
+  ) {
+    precondition(
+      !request.isPreVote && request.term <= term, "a higher term is entered before its request is handled")
+    let isCurrent = request.term == term
+    // A server has one vote in a term. It repeats that vote, because the first reply may be lost (section 5.2).
+    let isRepetition = state.vote == candidate
+    let hasVoteLeft = state.vote == nil || isRepetition
+    // A server that has lost its vote or its log in a crash must not decide an election.
+    let isEntitled = role != .leader && mayVote
+    // A server that hears from a leader keeps it, unless that leader has asked for the election (dissertation, 4.2.3).
+    let keepsLeader = ignoresCandidates(now) && !isRepetition && !request.isLeadershipTransfer
+    // The winner then has every committed entry (section 5.4.1).
+    let hasCompleteLog = log.isUpToDate(lastIndex: request.lastIndex, term: request.lastTerm)
+    let granted = isCurrent && hasVoteLeft && isEntitled && !keepsLeader && hasCompleteLog
+    if granted {
+      if state.vote == nil {
+        state.vote = candidate
+        save(&actions)
+      }
+      setElectionTimer(now, &actions)
+    }
+    let reply = VoteReply(term: term, granted: granted)
+    actions.append(.send(.voteReply(reply), to: candidate, after: writes.latest))
+  }
+
+  /// Tells the sender whether it would get this server's vote. Nothing changes here: neither the term, nor the vote,
+  /// nor the election timer. A rejection carries the current term, so that a server in an older term catches up.
+  mutating func handlePreVote(
+    _ request: RequestVote, candidate: NodeID, _ now: Instant, _ actions: inout Outbox<Action>
+  ) {
+    precondition(request.isPreVote)
+    let isNewTerm = request.term > term
+    let isEntitled = role != .leader && mayVote
+    let keepsLeader = hasRecentLeader(now)
+    let hasCompleteLog = log.isUpToDate(lastIndex: request.lastIndex, term: request.lastTerm)
+    let granted = isNewTerm && isEntitled && !keepsLeader && hasCompleteLog
+    let reply = VoteReply(term: granted ? request.term : term, granted: granted, isPreVote: true)
+    // A rejection reveals the term, which must therefore be durable.
+    actions.append(.send(.voteReply(reply), to: candidate, after: granted ? nil : writes.latest))
+  }
+
+  // MARK: Recent contact
+
+  /// Whether this server ignores vote requests because it heard from a leader recently, except those of a leadership
+  /// transfer. Leases depend on this. It is also checked if the request has the server's own term, because another message may have moved the server to
+  /// that term.
+  func ignoresCandidates(_ now: Instant) -> Bool { rules.leaderStickiness && hasRecentLeader(now) }
+
+  /// Whether this server is the leader, or heard from one within the minimum election timeout.
+  func hasRecentLeader(_ now: Instant) -> Bool {
+    if role == .leader { return true }
+    guard let leaderHeard else { return false }
+    return now - leaderHeard < rules.timing.minElectionTimeout
+  }
+
+  /// The number of followers that answered the leader within the minimum election timeout; 0 on other servers.
+  public func followers(at now: Instant) -> Int {
+    guard role == .leader else { return 0 }
+    var heard = 0
+    for peer in peers where now - progress[peer].heardAt < rules.timing.minElectionTimeout { heard += 1 }
+    return heard
+  }
+
+  /// When a majority had last answered this leader, on its own clock; `Instant.never` for the only voter of a group,
+  /// and nil on other servers.
+  public var majorityHeardAt: Instant? {
+    guard role == .leader else { return nil }
+    if quorum.isMet({ $0 == position }) { return .never }
+    return progress.map(\.heardAt).sorted(by: >).first { moment in
+      quorum.isMet { $0 == position || progress[$0].heardAt >= moment }
+    }
+  }
+
+  /// Whether the leader can still commit entries. Its own disk counts like a follower's answer: if the disk hangs, the
+  /// leader needs a majority of the other voters. The only voter of a group never steps down, because no other server
+  /// could take over.
+  func hasActiveQuorum(_ now: Instant) -> Bool {
+    isOnlyVoter || quorum.isMet { now - progress[$0].heardAt < rules.timing.minElectionTimeout }
+  }
+}

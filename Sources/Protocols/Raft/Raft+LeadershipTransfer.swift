@@ -1,0 +1,90 @@
+import FaultlinePrimitives
+
+/// Leadership transfer (dissertation, 3.10): the leader stops accepting proposals, brings the successor's log up to
+/// date, and asks it to campaign at once. If no other server has taken over after the minimum election timeout, the
+/// leader continues.
+extension Raft {
+  struct LeadershipTransfer: Hashable, Sendable {
+    let to: NodeID
+    let since: Instant
+    var isAsked = false
+  }
+
+  /// The server to which clients are referred: the successor during a transfer, and otherwise the leader.
+  public var referral: NodeID? { leadershipTransfer?.to ?? leader }
+
+  /// - Parameter successor: a voter; if it is nil, the voter with the longest log.
+  /// - Throws: the reason for which the transfer cannot begin. Nothing has changed then.
+  public mutating func transferLeadership(
+    to successor: NodeID? = nil, at now: Instant, _ actions: inout Outbox<Action>
+  ) throws(LeadershipTransferRefusal) {
+    guard role == .leader else { throw .notLeader }
+    guard leadershipTransfer == nil else { throw .underWay }
+    guard let successor = successor ?? bestSuccessor(now) else { throw .noOtherVoter }
+    guard successor != id else { return }
+    guard configuration.voters.contains(successor), let place = position(of: successor) else {
+      throw .notAVoter(successor)
+    }
+    guard isResponsive(place, now) else { throw .unresponsive(successor) }
+    leadershipTransfer = LeadershipTransfer(to: successor, since: now)
+    continueLeadershipTransfer(&actions)
+    flush(&actions)
+  }
+
+  /// The responsive voter with the longest log; the first one if there are several.
+  private func bestSuccessor(_ now: Instant) -> NodeID? {
+    var best: (node: NodeID, match: LogIndex)?
+    for peer in peers where configuration.voters.contains(members[peer]) && isResponsive(peer, now) {
+      if best == nil || progress[peer].match > best!.match { best = (members[peer], progress[peer].match) }
+    }
+    return best?.node
+  }
+
+  mutating func continueLeadershipTransfer(_ actions: inout Outbox<Action>) {
+    guard let open = leadershipTransfer, !open.isAsked, let place = position(of: open.to),
+      progress[place].match == log.lastIndex
+    else { return }
+    leadershipTransfer!.isAsked = true
+    ask(open.to, &actions)
+  }
+
+  private mutating func ask(_ successor: NodeID, _ actions: inout Outbox<Action>) {
+    // Voters accept the successor although they hear from this leader, so the lease no longer holds, however late the
+    // message arrives.
+    hasGivenUpLease = true
+    actions.append(.send(.timeoutNow(TimeoutNow(term: term)), to: successor, after: nil))
+  }
+
+  /// The leader steps down because the configuration that removes it is committed.
+  mutating func stepDownAfterRemoval(_ now: Instant, _ actions: inout Outbox<Action>) {
+    if let successor = bestSuccessor(now) { ask(successor, &actions) }
+    becomeFollower(term: term, leader: nil, now, &actions)
+  }
+
+  /// Campaigns at once, as a server that the leader has asked to take over.
+  public mutating func campaignNow(at now: Instant, _ actions: inout Outbox<Action>) {
+    guard role == .follower, mayVote, mayCampaign else { return }
+    campaign(isLeadershipTransfer: true, now, &actions)
+    flush(&actions)
+  }
+}
+
+/// Why a leadership transfer cannot begin.
+public enum LeadershipTransferRefusal: Error, Hashable, Sendable {
+  case notLeader
+  case underWay
+  case notAVoter(NodeID)
+  /// The server does not respond, or has lost data that it had acknowledged.
+  case unresponsive(NodeID)
+  case noOtherVoter
+
+  public var summary: String {
+    switch self {
+    case .notLeader: "the server does not lead"
+    case .underWay: "a leadership transfer is already in progress"
+    case .notAVoter(let node): "\(node.name) is no voter"
+    case .unresponsive(let node): "\(node.name) does not answer, or is not whole"
+    case .noOtherVoter: "there is no other voter that answers"
+    }
+  }
+}

@@ -1,0 +1,91 @@
+import FaultlinePrimitives
+
+/// Membership changes by joint consensus (section 6; dissertation, chapter 4).
+extension Raft {
+  /// The active configuration: the last one in the log, whether or not it is committed.
+  public var configuration: Configuration { configurations.latest }
+
+  /// Whether this server may campaign: it is a voter, or will become one, in a configuration that may be active. A
+  /// configuration that it has appended may still be removed from the log, and others may have one that it lacks. The
+  /// group may need this server because its log may be the longest (dissertation, 4.2.2).
+  var mayCampaign: Bool { configurations.isVoter(id, sinceCommit: commit) }
+
+  /// The configuration that a snapshot up to `index` must contain; nil for the first configuration of the group.
+  ///
+  /// - Precondition: `index` is not before the last snapshot's.
+  public func configuration(at index: LogIndex) -> Configuration? { configurations.configuration(at: index) }
+
+  /// Whether the active configuration is committed and no change is in progress.
+  public var isMembershipSettled: Bool { configuration.isSettled && configurations.latestIndex <= commit }
+
+  /// The last index up to which the leader knows that the member's log equals its own; nil if `member` is none, and on
+  /// other servers.
+  public func match(of member: NodeID) -> LogIndex? {
+    guard role == .leader else { return nil }
+    return position(of: member).map { progress[$0].match }
+  }
+
+  /// Begins a membership change, which this leader and later ones complete by themselves. The caller must call
+  /// `replicate` afterwards.
+  ///
+  /// - Returns: the index of the change's first entry; nil if the membership is already as requested.
+  /// - Throws: the reason for which the change cannot begin. Nothing has changed then.
+  @discardableResult
+  public mutating func change(
+    _ change: MembershipChange, _ actions: inout Outbox<Action>
+  ) throws(MembershipRefusal) -> LogIndex? {
+    guard role == .leader else { throw .notLeader }
+    guard let first = try configuration.beginning(change) else {
+      guard isMembershipSettled else { throw .underWay }
+      return nil
+    }
+    guard configurations.latestIndex <= commit else { throw .underWay }
+    guard hasCommittedInTerm else { throw .tooEarly }
+    append(first, &actions)
+    return log.lastIndex
+  }
+
+  /// Takes the next step of a membership change: to the joint configuration once the learners have caught up, and to
+  /// the new one once the joint one is committed. A leader that is no member of the new one steps down (dissertation,
+  /// 4.2.2).
+  mutating func continueMembershipChange(_ now: Instant, _ actions: inout Outbox<Action>) {
+    guard isChanging, role == .leader, configurations.latestIndex <= commit, hasCommittedInTerm else { return }
+    if configuration.isJoint {
+      append(configuration.completed, &actions)
+    } else if !configuration.next.isEmpty {
+      if configuration.joining.allSatisfy({ hasCaughtUp($0, now) }) { append(configuration.joint, &actions) }
+    } else {
+      stepDownAfterRemoval(now, &actions)
+    }
+  }
+
+  private func hasCaughtUp(_ learner: NodeID, _ now: Instant) -> Bool {
+    // The leader may be one of the joining servers. It has the whole log, and sends itself no messages.
+    if learner == id { return true }
+    guard let place = position(of: learner) else { return false }
+    return progress[place].mode == .replicate && progress[place].quorumMatch >= lastRoundEnd
+      && isResponsive(place, now)
+  }
+
+  /// Whether a member responds and has everything that it acknowledged.
+  func isResponsive(_ place: Int, _ now: Instant) -> Bool {
+    progress[place].lost == .nothing && now - progress[place].heardAt < rules.timing.minElectionTimeout
+  }
+
+  private mutating func append(_ configuration: Configuration, _ actions: inout Outbox<Action>) {
+    appendToOwnLog(Entry(term: term, configuration: configuration), &actions)
+    configurations.append(configuration, at: log.lastIndex)
+    activate(configuration)
+    mustReplicate = true
+  }
+
+  mutating func recoverConfiguration() {
+    if let snapshot { configurations.reset(to: snapshot.lastIndex, snapshot.configuration) }
+    var index = max(log.base, snapshot?.lastIndex ?? 0)
+    while index < log.lastIndex {
+      index += 1
+      if let configuration = log[index].configuration { configurations.append(configuration, at: index) }
+    }
+    activate(configuration)
+  }
+}

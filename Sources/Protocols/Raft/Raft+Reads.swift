@@ -1,0 +1,88 @@
+import FaultlinePrimitives
+
+/// Reads without a log entry (dissertation, 6.4): the state that a server has applied is current as of a moment at
+/// which no other server can have been the leader.
+extension Raft {
+  /// Requests a read of everything that is committed now. The leader confirms it itself; a follower asks its leader.
+  /// The caller must call `replicate` afterwards.
+  public mutating func read() -> ReadAnswer {
+    guard role == .leader || (role == .follower && leader != nil) else { return .notLeader }
+    guard reads.open < rules.limits.reads else { return .overloaded }
+    let ticket = reads.issue()
+    if role == .leader { reads.wait(ticket, origin: nil) }
+    mustReplicate = true
+    return .waiting(ticket)
+  }
+
+  /// Whether the leader holds a lease and may answer reads at once: a majority answered a round that began less than
+  /// `Rules.lease` ago, and elects no other server before the lease has expired. This needs `grantsLeases`, and a
+  /// committed entry of the leader's own term.
+  public func holdsLease(at now: Instant) -> Bool { leaseEnd.map { now < $0 } ?? false }
+
+  /// When the lease expires, on the server's monotonic clock; nil if there is none.
+  public var leaseEnd: Instant? {
+    guard role == .leader, rules.grantsLeases, hasCommittedInTerm, !hasGivenUpLease else { return nil }
+    return reads.beginning(of: confirmedRound).map { $0 + rules.lease }
+  }
+
+  /// Before that, a leader does not know which entries earlier leaders have committed.
+  var hasCommittedInTerm: Bool { log.contains(index: commit, term: term) }
+
+  /// The latest round that a majority has answered, counting the leader.
+  private var confirmedRound: UInt64 { quorum.reached { $0 == position ? reads.round : progress[$0].round } }
+
+  mutating func confirmReads(_ actions: inout Outbox<Action>) {
+    guard !reads.waiting.isEmpty, hasCommittedInTerm else { return }
+    let confirmed = confirmedRound
+    var done = 0
+    while done < reads.waiting.count, reads.waiting[done].round <= confirmed {
+      let read = reads.waiting[done]
+      done += 1
+      if let origin = read.origin {
+        reply(to: origin, read.ticket, index: commit, &actions)
+      } else {
+        reads.finished = read.ticket
+        actions.append(.readable(upTo: read.ticket, at: commit))
+      }
+    }
+    reads.waiting.removeFirst(done)
+  }
+
+  /// Fails all waiting reads, this server's own and those of followers.
+  mutating func failReads(_ actions: inout Outbox<Action>) {
+    for read in reads.waiting {
+      if let origin = read.origin { reply(to: origin, read.ticket, index: nil, &actions) }
+    }
+    reads.reset()
+    finishReads(upTo: reads.issued, at: nil, &actions)
+  }
+
+  // MARK: Followers
+
+  /// Sends one request for all reads since the last one.
+  mutating func forwardReads(_ actions: inout Outbox<Action>) {
+    guard let leader, reads.forwarded < reads.issued, reads.finished < reads.issued else { return }
+    reads.forwarded = reads.issued
+    actions.append(.send(.readIndex(term: term, ticket: reads.issued), to: leader, after: nil))
+  }
+
+  mutating func handleReadIndex(_ ticket: ReadTicket, from follower: NodeID, _ actions: inout Outbox<Action>) {
+    // A server that is no member might never be told of the index that it would wait for.
+    guard role == .leader, position(of: follower) != nil, reads.waiting.count < rules.limits.reads else {
+      reply(to: follower, ticket, index: nil, &actions)
+      return
+    }
+    reads.wait(ticket, origin: follower)
+    mustReplicate = true
+  }
+
+  private func reply(to follower: NodeID, _ ticket: ReadTicket, index: LogIndex?, _ actions: inout Outbox<Action>) {
+    actions.append(.send(.readIndexReply(term: term, ticket: ticket, index: index), to: follower, after: nil))
+  }
+
+  mutating func finishReads(upTo ticket: ReadTicket, at index: LogIndex?, _ actions: inout Outbox<Action>) {
+    guard ticket > reads.finished else { return }
+    reads.finished = ticket
+    actions.append(index.map { .readable(upTo: ticket, at: $0) } ?? .unreadable(upTo: ticket))
+  }
+}

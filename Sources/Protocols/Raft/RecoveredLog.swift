@@ -1,0 +1,32 @@
+import FaultlinePrimitives
+
+/// Rebuilds the log when a server starts, from a snapshot and stored entries. The entries may overlap with the
+/// snapshot, disagree with it, or begin after a gap.
+struct RecoveredLog {
+  private(set) var log: Log
+  /// Whether the stored entries cannot be used.
+  private(set) var isUnfit = false
+  /// Whether entries are missing between the snapshot and the stored ones. This means that data was lost, because
+  /// entries are only discarded after their snapshot is durable.
+  private(set) var hasHole = false
+
+  /// - Parameter first: the index of the first stored entry, or of the next one if there is none.
+  init(_ snapshot: Snapshot?, _ entries: ContiguousArray<Entry>, from first: LogIndex, segment: Int) {
+    log = Log(segment: segment)
+    let base = first - 1
+    let (end, term) = (snapshot?.lastIndex ?? 0, snapshot?.lastTerm ?? 0)
+    // If the entry at the snapshot's end has the snapshot's term, the later entries continue from the snapshot (Log
+    // Matching).
+    let isSame = base < end && base + LogIndex(entries.count) >= end && entries[Int(end - base) - 1].term == term
+    guard base == end || isSame else {
+      hasHole = base > end
+      isUnfit = true
+      log.reset(to: end, term: term)
+      return
+    }
+    log.reset(to: base, term: base == end ? term : entries[0].term)
+    for entry in entries { log.append(entry) }
+    // The term before the first stored entry is unknown, so the log begins one entry later.
+    if base > 0, base < end { log.compact(to: base + 1) }
+  }
+}

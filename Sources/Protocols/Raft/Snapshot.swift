@@ -1,0 +1,189 @@
+import FaultlinePrimitives
+
+/// The program's state after a prefix of the log, which it replaces (section 7).
+public struct Snapshot: Hashable, Sendable {
+  // A single word, because snapshots are part of values that are moved with every message.
+  private let storage: Storage
+
+  private final class Storage: Sendable {
+    let name: Name
+    let content: [UInt8]
+
+    init(_ name: Name, _ content: [UInt8]) {
+      self.name = name
+      self.content = content
+    }
+  }
+
+  /// - Parameter configuration: the active one at `lastIndex`; nil for the first configuration of the group.
+  public init(lastIndex: LogIndex, lastTerm: Term, configuration: Configuration? = nil, content: [UInt8]) {
+    var digest = Digest()
+    // The fingerprint covers the index and the term too, so that damage to them is detected.
+    digest.fold(lastIndex, lastTerm)
+    configuration?.fold(into: &digest)
+    digest.fold(bytes: content)
+    let name = Name(
+      lastIndex: lastIndex, lastTerm: lastTerm, configuration: configuration, size: UInt64(content.count),
+      fingerprint: digest.words.high)
+    storage = Storage(name, content)
+  }
+
+  public var name: Name { storage.name }
+  public var lastIndex: LogIndex { storage.name.lastIndex }
+  public var lastTerm: Term { storage.name.lastTerm }
+  public var configuration: Configuration? { storage.name.configuration }
+  /// The program's encoded state, shared by all copies.
+  public var content: [UInt8] { storage.content }
+  /// A hash of the content, index, term and configuration.
+  public var fingerprint: UInt64 { storage.name.fingerprint }
+
+  /// Identifies a snapshot while its content is sent. Servers that have applied the same entries create equal
+  /// snapshots, so that a new leader can continue the transfer of an earlier one.
+  public struct Name: Hashable, Sendable {
+    public let lastIndex: LogIndex
+    public let lastTerm: Term
+    /// nil for the first configuration of the group.
+    public let configuration: Configuration?
+    /// The size of the content in bytes.
+    public let size: UInt64
+    public let fingerprint: UInt64
+
+    public init(
+      lastIndex: LogIndex, lastTerm: Term, configuration: Configuration? = nil, size: UInt64, fingerprint: UInt64
+    ) {
+      self.lastIndex = lastIndex
+      self.lastTerm = lastTerm
+      self.configuration = configuration
+      self.size = size
+      self.fingerprint = fingerprint
+    }
+
+    func fold(into digest: inout Digest) {
+      digest.fold(lastIndex, lastTerm)
+      digest.fold(size, fingerprint)
+      configuration?.fold(into: &digest)
+    }
+  }
+
+  public static func == (left: Snapshot, right: Snapshot) -> Bool {
+    left.name == right.name && left.content == right.content
+  }
+  public func hash(into hasher: inout Hasher) { hasher.combine(name) }
+}
+
+/// A snapshot that a follower receives in pieces.
+struct IncomingSnapshot: Hashable, Sendable {
+  let name: Snapshot.Name
+  /// The message with the last piece, while the program examines the snapshot.
+  var examined: InstallSnapshot?
+  /// The content received so far, from its beginning.
+  private(set) var content: [UInt8] = []
+
+  init(_ name: Snapshot.Name) { self.name = name }
+
+  /// Appends the piece if it continues the content. Repeated pieces, and pieces after a gap, are ignored.
+  mutating func take(_ piece: InstallSnapshot) {
+    guard piece.offset == UInt64(content.count), UInt64(piece.piece.count) <= name.size - piece.offset else {
+      return
+    }
+    content += piece.piece
+  }
+
+  var isComplete: Bool { UInt64(content.count) == name.size }
+
+  /// nil if the content does not match the name, because a piece was corrupted in transit.
+  func snapshot() -> Snapshot? {
+    let snapshot = Snapshot(
+      lastIndex: name.lastIndex, lastTerm: name.lastTerm, configuration: name.configuration, content: content)
+    return snapshot.name == name ? snapshot : nil
+  }
+}
+
+/// A snapshot that the leader is sending to a follower.
+struct Transfer: Hashable, Sendable {
+  /// The follower's index in `members`.
+  var peer: Int
+  let snapshot: Snapshot
+  /// How many bytes were sent, and how many of them the follower has acknowledged.
+  private(set) var sent: UInt64 = 0
+  private(set) var acknowledged: UInt64 = 0
+  /// Complete rounds after which unanswered pieces count as lost.
+  private static let silentRoundLimit: UInt8 = 2
+  /// Heartbeat rounds since the last loss or answer, and since the last progress.
+  private var silentRounds: UInt8 = 0
+  private var idleRounds: UInt8 = 0
+  /// The follower has rejected the snapshot. Nothing is sent for some rounds.
+  private var isRefused = false
+  /// The connection was lost. Nothing is sent before the follower answers or the next round begins.
+  private var isDisconnected = false
+
+  init(_ snapshot: Snapshot, to peer: Int) {
+    self.peer = peer
+    self.snapshot = snapshot
+  }
+
+  private var size: UInt64 { UInt64(snapshot.content.count) }
+
+  /// The next piece, if one may be sent.
+  mutating func piece(_ limits: Limits) -> Range<Int>? {
+    guard !isRefused, !isDisconnected, sent < size, sent - acknowledged < UInt64(limits.snapshotBytesInFlight)
+    else { return nil }
+    let start = Int(sent)
+    let end = min(start + limits.snapshotPiece, snapshot.content.count)
+    sent = UInt64(end)
+    return start..<end
+  }
+
+  /// Whether the transfer makes progress, or the follower is storing the snapshot. The log keeps the entries after it
+  /// meanwhile.
+  var makesProgress: Bool { idleRounds < 10 || acknowledged == size }
+
+  /// Pieces that were not answered for some complete rounds count as lost.
+  mutating func beginRound() {
+    idleRounds = min(idleRounds + 1, 10)
+    isDisconnected = false
+    guard sent > acknowledged || isRefused else { return }
+    silentRounds += 1
+    guard silentRounds > Self.silentRoundLimit else { return }
+    forgetInFlight()
+  }
+
+  /// The follower has lost the part that it had received.
+  mutating func restart() {
+    acknowledged = 0
+    forgetInFlight()
+  }
+
+  mutating func handle(_ result: SnapshotReply.Result) {
+    switch result {
+    case .holds(let offset) where offset <= size:
+      isDisconnected = false
+      if offset != acknowledged {
+        silentRounds = 0
+        idleRounds = 0
+      }
+      // If it has less than before, it has restarted.
+      sent = offset < acknowledged ? offset : max(sent, offset)
+      acknowledged = offset
+    case .refused:
+      sent = 0
+      acknowledged = 0
+      silentRounds = 0
+      isRefused = true
+    case .holds, .stale: break
+    }
+  }
+
+  /// The connection was lost, and the pieces in flight with it. They are sent again with the next round.
+  mutating func connectionLost() {
+    forgetInFlight()
+    isDisconnected = true
+  }
+
+  mutating func forgetInFlight() {
+    sent = acknowledged
+    silentRounds = 0
+    isRefused = false
+    isDisconnected = false
+  }
+}

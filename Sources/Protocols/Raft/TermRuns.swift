@@ -1,0 +1,51 @@
+import FaultlinePrimitives
+
+/// The terms of a log's entries as runs of equal terms. Even a log of millions of entries has few of them.
+public struct TermRuns: Hashable, Sendable {
+  public struct Run: Hashable, Sendable {
+    public let term: Term
+    public let first: LogIndex
+  }
+
+  public private(set) var runs: ContiguousArray<Run> = []
+
+  public init() {}
+
+  /// The terms of a log that continues after an entry at `base` with this term.
+  public init(base: LogIndex, term: Term) { if base > 0 { runs = [Run(term: term, first: base)] } }
+
+  /// The term of the last entry; 0 if there is none.
+  public var lastTerm: Term { runs.last?.term ?? 0 }
+
+  /// - Precondition: `index` follows the last one.
+  public mutating func append(_ term: Term, at index: LogIndex) {
+    if runs.isEmpty || term != lastTerm { runs.append(Run(term: term, first: index)) }
+  }
+
+  /// Removes the entries after `index`.
+  public mutating func truncate(after index: LogIndex) {
+    while let run = runs.last, run.first > index { runs.removeLast() }
+  }
+
+  /// Removes the entries before `index`. The term at `index` is still known.
+  public mutating func forget(before index: LogIndex) {
+    guard index > 0, !runs.isEmpty else { return }
+    let kept = place(of: index)
+    if kept > 0 { runs.removeFirst(kept) }
+  }
+
+  /// The position of the run with the entry at `index`. Searches from the end, because recent entries are requested
+  /// most.
+  ///
+  /// - Precondition: there is an entry at `index`.
+  public func place(of index: LogIndex) -> Int {
+    var place = runs.count - 1
+    while runs[place].first > index { place -= 1 }
+    return place
+  }
+
+  /// The term at `index`; 0 at index 0.
+  ///
+  /// - Precondition: as for `place`.
+  public func term(at index: LogIndex) -> Term { index == 0 ? 0 : runs[place(of: index)].term }
+}

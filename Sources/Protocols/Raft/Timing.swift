@@ -1,0 +1,51 @@
+import FaultlinePrimitives
+
+/// A server's timeouts (section 5.6: broadcast time ≪ election timeout).
+public struct Timing: Hashable, Sendable {
+  /// The range from which a follower's election timeout is drawn.
+  public package(set) var election: Range<Nanoseconds>
+  /// The same for candidates; nil if it is the same range.
+  public package(set) var candidate: Range<Nanoseconds>?
+  /// The time between two heartbeats of a leader.
+  public package(set) var heartbeat: Nanoseconds
+
+  /// The distribution of a follower's election timeout.
+  public var electionTimeout: Distribution { .uniform(election.lowerBound, election.upperBound) }
+  /// The same for candidates.
+  public var candidateTimeout: Distribution {
+    candidate.map { .uniform($0.lowerBound, $0.upperBound) } ?? electionTimeout
+  }
+  /// The minimum election timeout.
+  public var minElectionTimeout: Nanoseconds { election.lowerBound }
+  /// The upper end of the range, which is never reached.
+  public var maxElectionTimeout: Nanoseconds { election.upperBound }
+
+  /// - Parameter candidate: the election timeout of candidates; as that of followers if it is nil.
+  /// - Throws: if a range is empty, or the heartbeat is not above 0 and below `low`.
+  public init(
+    electionTimeout low: Nanoseconds = .milliseconds(150), _ high: Nanoseconds = .milliseconds(300),
+    candidate: Range<Nanoseconds>? = nil, heartbeat: Nanoseconds = .milliseconds(50)
+  ) throws(InvalidTiming) {
+    guard low < high else {
+      throw InvalidTiming(detail: "the election time-out's range \(low.count)..\(high.count) ns is empty")
+    }
+    guard heartbeat > .zero, heartbeat < low else {
+      throw InvalidTiming(
+        detail: "a heartbeat of \(heartbeat.count) ns is not between 0 and the election time-out, \(low.count) ns")
+    }
+    if let candidate, candidate.isEmpty || candidate.lowerBound <= .zero {
+      throw InvalidTiming(
+        detail: "a candidate's time-out of \(candidate.lowerBound.count)..\(candidate.upperBound.count) ns is none")
+    }
+    election = low..<high
+    self.candidate = candidate == election ? nil : candidate
+    self.heartbeat = heartbeat
+  }
+
+  public static let standard = try! Timing()
+}
+
+public struct InvalidTiming: Error, Hashable, Sendable, CustomStringConvertible {
+  public let detail: String
+  public var description: String { detail }
+}

@@ -1,0 +1,50 @@
+import FaultlinePrimitives
+
+/// The server's write that is in flight, and what was stored since.
+struct Writes: Hashable, Sendable {
+  struct Pending: Hashable, Sendable {
+    var number: WriteNumber
+    /// The end of the log, the term and the vote when the write was issued.
+    var lastIndex: LogIndex
+    var lastTerm: Term
+    var term: Term
+    var vote: NodeID?
+    var snapshot: Snapshot?
+  }
+
+  /// The last entry that is known to be durable on this server.
+  var durable: LogIndex = 0
+  /// A snapshot that was stored since the last sync was issued.
+  var snapshot: Snapshot?
+  /// Whether anything was stored since the last sync was issued.
+  var isDirty = false
+  private var issued: WriteNumber = 0
+  /// Only one write is in flight at a time. What is stored meanwhile shares the next one.
+  private(set) var underWay: Pending?
+
+  /// The write that a message must wait for if it depends on the current state. It may not have been issued yet. nil if
+  /// everything is durable.
+  var latest: WriteNumber? {
+    if isDirty { return issued + 1 }
+    return underWay?.number
+  }
+
+  /// Whether everything that was stored is durable.
+  var isIdle: Bool { !isDirty && underWay == nil }
+
+  mutating func issue(lastIndex: LogIndex, lastTerm: Term, term: Term, vote: NodeID?) -> WriteNumber {
+    isDirty = false
+    issued += 1
+    underWay = Pending(
+      number: issued, lastIndex: lastIndex, lastTerm: lastTerm, term: term, vote: vote, snapshot: snapshot)
+    snapshot = nil
+    return issued
+  }
+
+  /// Returns what has become durable with write `number`; nil if it was known already.
+  mutating func complete(_ number: WriteNumber) -> Pending? {
+    guard let write = underWay, write.number <= number else { return nil }
+    underWay = nil
+    return write
+  }
+}

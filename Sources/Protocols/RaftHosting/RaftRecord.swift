@@ -1,0 +1,107 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+
+/// A record on a server's disk.
+public enum RaftRecord: StoredRecord, Hashable {
+  /// Term and vote: the only record of `hardStateFile`.
+  /// Indirect, so that a record of the log is no larger than its entry.
+  indirect case hardState(HardState)
+  /// One entry of the log, in order, in `logFile`: the record at position i is the entry at index i + 1.
+  case entry(Entry)
+  /// The state up to an entry: the only record of `snapshotFile`.
+  indirect case snapshot(Snapshot)
+
+  public static let hardStateFile = FileID(0)
+  public static let logFile = FileID(1)
+  /// A copy of the hard state, so that the server does not lose its vote if one sector is damaged.
+  public static let hardStateCopyFile = FileID(2)
+  public static let snapshotFile = FileID(3)
+
+  public var storedSize: Int {
+    switch self {
+    case .hardState: 13
+    case .entry(let entry): entry.wireSize
+    case .snapshot(let snapshot): 16 + (snapshot.configuration?.wireSize ?? 0) + snapshot.content.count
+    }
+  }
+
+  public func fold(into digest: inout Digest) {
+    switch self {
+    case .hardState(let state):
+      digest.fold(
+        state.term, (state.vote.map { UInt64($0.rawValue) + 1 } ?? 0) << 2 | UInt64(state.lost.rawValue))
+    case .entry(let entry): digest.fold(entry.fingerprint)
+    case .snapshot(let snapshot):
+      digest.fold(snapshot.lastIndex, snapshot.lastTerm)
+      digest.fold(snapshot.fingerprint)
+    }
+  }
+}
+
+extension RaftRecord {
+  /// The files of a server that has stored `term`, and a log of `entries` no-ops of this term.
+  package static func files(term: Term, entries: Int) -> [(FileID, ContiguousArray<RaftRecord>)] {
+    let state = RaftRecord.hardState(HardState(term: term))
+    return [
+      (hardStateFile, [state]), (hardStateCopyFile, [state]),
+      (logFile, ContiguousArray(repeating: .entry(.noop(term: term)), count: entries)),
+    ]
+  }
+}
+
+/// The content of a server's disk, as far as it is readable.
+package struct RecoveredRaft: Sendable {
+  package var state = HardState()
+  /// Whether only one copy of the hard state is readable.
+  package var lacksCopy: Bool
+  package var snapshot: Snapshot?
+  /// The index of the first entry, or of the next one if there are none.
+  package var first: LogIndex
+  package var entries = ContiguousArray<Entry>()
+  /// Whether there are more records on disk after the entries.
+  package var hasLeftoverRecords: Bool
+  package var lost: DataLoss
+
+  package init(_ disk: Recovered<RaftRecord>) { self.init(disk) { $0 } }
+
+  /// - Parameter record: extracts Raft's record from a record of the program, which may also store other things; nil if
+  ///   the record is not Raft's.
+  package init<Record: StoredRecord>(_ disk: Recovered<Record>, record: (Record) -> RaftRecord?) {
+    let log = disk[RaftRecord.logFile]
+    first = LogIndex(log.first) + 1
+    var forgotSnapshot = false
+    if disk[RaftRecord.snapshotFile].count > 0 {
+      if case .intact(let stored) = disk[RaftRecord.snapshotFile][0], case .snapshot(let found)? = record(stored) {
+        snapshot = found
+      } else {
+        // The server may have acknowledged entries that only the snapshot covered, whatever the log still contains.
+        forgotSnapshot = true
+      }
+    }
+    entries.reserveCapacity(log.prefix.count)
+    for stored in log.prefix { if case .entry(let entry)? = record(stored) { entries.append(entry) } }
+    hasLeftoverRecords = log.count > entries.count
+    var copies = 0
+    for file in [RaftRecord.hardStateFile, RaftRecord.hardStateCopyFile] where disk[file].count > 0 {
+      guard case .intact(let stored) = disk[file][0], case .hardState(let found)? = record(stored) else { continue }
+      copies += 1
+      // One copy may be older than the last write. In that case this write was not durable.
+      if found.isNewer(than: state) { state = found }
+    }
+    lacksCopy = copies == 1
+    let forgotState =
+      copies == 0 && disk[RaftRecord.hardStateFile].count + disk[RaftRecord.hardStateCopyFile].count > 0
+    lost = disk.isNewDisk || forgotState ? .vote : log.hasLost || forgotSnapshot ? .entries : .nothing
+  }
+}
+
+extension HardState {
+  /// Whether this copy is preferred to the other one. The copy that was written later has the higher term, or a vote in
+  /// the same term. If the two differ only in `lost`, the one that reports the greater loss is used.
+  fileprivate func isNewer(than other: HardState) -> Bool {
+    if term != other.term { return term > other.term }
+    if vote != other.vote { return vote != nil }
+    return lost.rawValue > other.lost.rawValue
+  }
+}

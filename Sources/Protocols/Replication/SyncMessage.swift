@@ -1,0 +1,80 @@
+import FaultlineCRDT
+import FaultlineCompression
+
+/// A message from one `Replicator` to another. It may be lost, duplicated, delayed and reordered.
+public struct SyncMessage<State: CRDT>: Hashable, Sendable {
+  @usableFromInline package enum Content: Hashable, Sendable {
+    /// Changes that the receiver may lack, or the whole state.
+    case parcel(DeltaSync<Versioned<State>>.Parcel)
+    /// The sender has stored all deltas up to `number` of the receiver's incarnation `of`.
+    case acknowledgement(number: UInt64, of: UInt32)
+    /// The sender does not know which deltas the receiver lacks, or no longer has them.
+    case digestRequest
+    case digest([UInt8])
+  }
+
+  /// The replica that sent it.
+  public let sender: ReplicaID
+  /// The node that it is for. Any other one ignores it, because it may lack the deltas before those in the message.
+  public let receiver: NodeID
+  /// All changes that the sender has stored.
+  package let known: VersionVector
+  package let content: Content
+
+  package init(from sender: ReplicaID, to receiver: NodeID, known: VersionVector, _ content: Content) {
+    (self.sender, self.receiver, self.known, self.content) = (sender, receiver, known, content)
+  }
+
+  /// 0 for deltas, 1 for a whole state, and then the other cases in their order.
+  package var kind: UInt8 {
+    switch content {
+    case .parcel(let parcel): parcel.receiver == nil ? 1 : 0
+    case .acknowledgement: 2
+    case .digestRequest: 3
+    case .digest: 4
+    }
+  }
+
+  /// Encodes the message.
+  ///
+  /// - Parameter compressed: whether a message of more than 256 bytes is compressed with zlib.
+  public func encoded(compressed: Bool = true) -> [UInt8] {
+    var writer = WireWriter(capacity: 256)
+    writer.write(kind)
+    sender.encode(into: &writer)
+    writer.write(receiver.rawValue)
+    known.encode(into: &writer)
+    switch content {
+    case .parcel(let parcel): parcel.encode(into: &writer)
+    case .acknowledgement(let number, let incarnation):
+      writer.write(number)
+      writer.write(incarnation)
+    case .digestRequest: break
+    case .digest(let digest): writer.write(digest)
+    }
+    let plain = writer.bytes
+    guard compressed, plain.count > 256 else { return plain }
+    return [plain, Frame.wrap(plain, as: "SYNC", level: 6)].min { $0.count < $1.count } ?? plain
+  }
+
+  /// Decodes a message, whether it is compressed or not.
+  ///
+  /// - Parameter limit: the most bytes to which it may be decompressed.
+  /// - Throws: if the bytes are no message. Damage within a value can go unnoticed, so the transport needs a checksum.
+  public init(decoding bytes: [UInt8], limit: Int = 1 << 28) throws(WireError) {
+    guard let plain = bytes.first == UInt8(ascii: "S") ? try? Frame.unwrap(bytes, as: "SYNC", limit: limit) : bytes
+    else { throw WireError(position: 0, expected: "an intact compressed message within the limit") }
+    var reader = WireReader(plain)
+    let kind = try reader.byte()
+    (sender, receiver) = (try ReplicaID.decode(from: &reader), NodeID(try reader.word32()))
+    known = try VersionVector.decode(from: &reader)
+    switch kind {
+    case 0, 1: content = .parcel(try .decode(isWhole: kind == 1, from: &reader))
+    case 2: content = .acknowledgement(number: try reader.word64(), of: try reader.word32())
+    case 3: content = .digestRequest
+    case 4: content = .digest(try reader.string())
+    default: throw WireError(position: 0, expected: "a kind of replica message")
+    }
+    try reader.end()
+  }
+}

@@ -1,0 +1,20 @@
+import FaultlinePrimitives
+
+/// What a node's routing asks its caller to do, and what it reports, in order.
+public enum Action: Hashable, Sendable {
+  /// Sends a message to a neighbor. It may be lost, delayed or duplicated.
+  case send(Message, to: NodeID)
+  /// The caller must call `timerFired` once this time has passed. There is only one timer.
+  case setTimer(after: Nanoseconds)
+  /// A link in this node's view has changed, so any route may have changed. Reported at most once for each event.
+  case routesChanged
+}
+
+/// A change that a node has noticed on one of its own links.
+public enum LinkChange: Hashable, Sendable {
+  case down(NodeID)
+  /// The link is up, at its former cost.
+  case up(NodeID)
+  /// The new cost of sending to that neighbor, from 1 to `Topology.highestCost`.
+  case cost(NodeID, UInt32)
+}

@@ -1,0 +1,110 @@
+import FaultlinePrimitives
+
+extension LinkState {
+  /// The neighbor to forward a packet for `destination` to: the first node of a shortest path, and the lowest one if
+  /// there are several such paths. nil if there is no path in this node's view, for the node itself, and for nodes that
+  /// do not exist.
+  ///
+  /// If all nodes have the same view, each hop brings a packet closer to its destination, so there are no routing
+  /// loops.
+  ///
+  /// - Complexity: O(1). The first call after a change of the view runs Dijkstra's algorithm (section 16.1) over all
+  ///   nodes.
+  public mutating func nextHop(to destination: NodeID) -> NodeID? {
+    guard destination.index < topology.nodes, destination != id else { return nil }
+    if paths == nil { computePaths() }
+    return paths.unsafelyUnwrapped.firstHop(to: destination.index)
+  }
+
+  /// Starts to load what `nextHop(to:)` reads into the processor's cache.
+  public func prefetchHop(to destination: NodeID) { paths?.hops.prefetch(destination.index, withCount: false) }
+
+  /// Like `nextHop(to:)`, but nil if the routes would have to be computed first.
+  public func knownHop(to destination: NodeID) -> NodeID? {
+    destination.index < topology.nodes ? paths?.firstHop(to: destination.index) : nil
+  }
+
+  private mutating func computePaths() {
+    paths =
+      switch topology.links {
+      case .full: ShortestPaths(full: topology.nodes, but: exceptions(), from: id.index)
+      case .rows(let rows):
+        // Distances only tell whether a change affects a path, and in most runs no link ever changes.
+        ShortestPaths(rows: rows, costs: costs(over: rows), from: id.index, needsDistances: !adverts.isEmpty)
+      }
+  }
+
+  // MARK: Changes that affect no path
+
+  /// One direction of a link, and its cost; 0 if the link is down.
+  struct DirectedCost: Hashable {
+    let from: NodeID
+    let to: NodeID
+    let cost: UInt32
+  }
+
+  /// The present costs of all links in the two adverts, in both directions.
+  func costs(ofLinksIn first: Advert, _ second: Advert) -> ContiguousArray<DirectedCost> {
+    var costs: ContiguousArray<DirectedCost> = []
+    for link in first.links + second.links {
+      for (from, to) in [(first.origin, link.neighbour), (link.neighbour, first.origin)] {
+        costs.append(DirectedCost(from: from, to: to, cost: cost(from: from, to: to)))
+      }
+    }
+    return costs
+  }
+
+  private func cost(from: NodeID, to: NodeID) -> UInt32 {
+    guard isUp(link: from, to) else { return 0 }
+    return advert(of: from)?.links.first { $0.neighbour == to }?.cost ?? topology.cost(of: from, to) ?? 0
+  }
+
+  /// Whether changed costs affect a shortest path from this node. Most links are on no shortest path of most nodes. A
+  /// change of such a link matters only if it creates a path that is at most as long as the shortest one.
+  ///
+  /// - Parameter before, after: the costs of the same links.
+  func changesPaths(_ before: ContiguousArray<DirectedCost>, _ after: ContiguousArray<DirectedCost>) -> Bool {
+    guard let distances = paths?.distances, !distances.isEmpty else { return true }
+    for (old, new) in zip(before, after) where old.cost != new.cost {
+      let (start, end) = (distances[old.from.index], distances[old.to.index])
+      guard start != ShortestPaths.unreachable else { continue }
+      if old.cost > 0, start + old.cost == end { return true }
+      if new.cost > 0, start + new.cost <= end { return true }
+    }
+    return false
+  }
+
+  /// The cost of each link in this node's view, in the order of the rows; 0 if the link is down.
+  private func costs(over rows: Rows) -> ContiguousArray<UInt16> {
+    // Most of the time no node reports a deviation, and the costs are those of the topology.
+    guard adverts.contains(where: { !$0.links.isEmpty }) else { return rows.costs }
+    var costs = rows.costs
+    for advert in adverts {
+      for link in advert.links {
+        guard let there = rows.position(of: link.neighbour.index, in: advert.origin.index) else { continue }
+        if !link.isDown {
+          // The cost stays 0 if the other end has already reported the link as down.
+          if costs[there] > 0 { costs[there] = UInt16(link.cost) }
+          continue
+        }
+        costs[there] = 0
+        if let back = rows.position(of: advert.origin.index, in: link.neighbour.index) { costs[back] = 0 }
+      }
+    }
+    return costs
+  }
+
+  /// The same for a full mesh: only the links that do not cost 1, in ascending order of senders.
+  private func exceptions() -> ContiguousArray<LinkException> {
+    var exceptions: ContiguousArray<LinkException> = []
+    for advert in adverts {
+      for link in advert.links {
+        let (origin, neighbour) = (UInt16(advert.origin.rawValue), UInt16(link.neighbour.rawValue))
+        exceptions.append(LinkException(from: origin, to: neighbour, cost: link.isDown ? 0 : UInt16(link.cost)))
+        if link.isDown { exceptions.append(LinkException(from: neighbour, to: origin, cost: 0)) }
+      }
+    }
+    exceptions.sort()
+    return exceptions
+  }
+}

@@ -1,0 +1,138 @@
+import FaultlinePrimitives
+
+/// One node of a link-state routing protocol similar to OSPF (RFC 2328). Section numbers refer to that RFC. It keeps
+/// the node's view of the links in a mesh, exchanges changes with the neighbors, and determines the next hop to each
+/// node.
+///
+/// All nodes know the planned topology. If a link deviates from it, because it is down or has another cost, the nodes
+/// at its ends advertise that. Each advert is flooded over the whole mesh (section 13.3). A link counts as up unless
+/// one of its ends reports it as down. Its cost is the one reported by the sending end (section 16.1).
+///
+/// Deviations: messages are not acknowledged. Instead of section 13.5, each node periodically sends a summary of its
+/// adverts to one neighbor after another, and also to a neighbor when their link comes up. A neighbor with different
+/// adverts answers with all of them and with its own summary, and the node may then send all of its adverts in return.
+/// This makes up for lost messages, and the recovered adverts are flooded further.
+///
+/// A pure state machine: each method handles one event and appends actions, which the caller carries out in order. It
+/// has one timer and no clock, and stores nothing on disk. After a restart it begins with the topology and learns the
+/// rest from its neighbors. Apart from data that can be computed again, its size depends on the number of deviations so
+/// far.
+public struct LinkState: Sendable {
+  public let id: NodeID
+  public let topology: Topology
+  public let settings: RoutingSettings
+  /// The latest known advert of each node, this one included, in ascending order of origins.
+  public internal(set) var adverts: ContiguousArray<Advert> = []
+  /// The sum of the adverts' fingerprints.
+  var sum: UInt64 = 0
+  /// The index, among this node's neighbors, of the next one to send a summary to.
+  var turn = 0
+  /// The shortest paths in the present view; nil if they have not been computed since it changed.
+  var paths: ShortestPaths?
+
+  /// - Precondition: `id` is a node of the topology.
+  public init(id: NodeID, topology: Topology, settings: RoutingSettings = .standard) {
+    precondition(id.index < topology.nodes, "a node is one of the topology's")
+    self.id = id
+    self.topology = topology
+    self.settings = settings
+  }
+
+  // MARK: Events
+
+  /// Starts the node. It may have run before, in which case its neighbors may still know its adverts. The caller should
+  /// report changes of the node's links first, so that the node sends its summaries only over links that are up.
+  public mutating func start(_ actions: inout Outbox<Action>) {
+    for _ in 0..<min(settings.greetings, topology.degree(of: id)) { sendNextSummary(&actions) }
+    // Spreads the nodes over the interval. Otherwise all nodes that start together would always send at the same time.
+    let share = settings.refreshInterval.count / Int64(topology.nodes)
+    actions.append(.setTimer(after: Nanoseconds(share * Int64(id.index + 1))))
+  }
+
+  /// Reports changes of the node's own links. All changes of one call travel in one advert. A change to the present
+  /// state has no effect.
+  ///
+  /// - Precondition: the links belong to this node, and costs are from 1 to `Topology.highestCost`.
+  public mutating func linksChanged(_ changes: [LinkChange], _ actions: inout Outbox<Action>) {
+    let before = ownLinks
+    var links = before
+    for change in changes { apply(change, to: &links) }
+    guard links != before else { return }
+    let advert = Advert(origin: id, sequence: (advert(of: id)?.sequence ?? 0) + 1, links: links)
+    install(advert)
+    flood([], own: [advert], from: nil, overDownLinks: true, &actions)
+    // The other end may have missed many adverts while the link was down (section 10.3).
+    for report in before where report.isDown && maySend(to: report.neighbour) {
+      actions.append(.send(.summary(summary(isAnswer: false)), to: report.neighbour))
+    }
+    actions.append(.routesChanged)
+  }
+
+  /// Handles a message. Ignores messages from nodes that are not neighbors, and adverts that do not match the topology.
+  public mutating func receive(_ message: Message, from sender: NodeID, _ actions: inout Outbox<Action>) {
+    guard topology.contains(link: id, sender) else { return }
+    switch message {
+    case .adverts(let heard): learn(heard, from: sender, &actions)
+    case .summary(let theirs): answer(theirs, of: sender, &actions)
+    }
+  }
+
+  /// The time given by the last `setTimer` has passed.
+  public mutating func timerFired(_ actions: inout Outbox<Action>) {
+    sendNextSummary(&actions)
+    // An advert that was sent over a link that is down may have been lost, and no summary is sent over that link.
+    if let own = advert(of: id) { sendOverDownLinks([own], &actions) }
+    actions.append(.setTimer(after: settings.refreshInterval))
+  }
+
+  // MARK: Own links
+
+  /// This node's own links that differ from the topology, whether or not other nodes know of it.
+  var ownLinks: ContiguousArray<LinkReport> { advert(of: id)?.links ?? [] }
+
+  /// Whether this node may send to the neighbor. The neighbor's advert does not count, because it may be outdated.
+  func maySend(to neighbour: NodeID) -> Bool {
+    guard let advert = advert(of: id) else { return true }
+    return !advert.reportsDown(neighbour)
+  }
+
+  private func apply(_ change: LinkChange, to links: inout ContiguousArray<LinkReport>) {
+    let neighbour = change.neighbour
+    guard let planned = topology.cost(of: id, neighbour) else { preconditionFailure("there is no such link") }
+    let place = links.firstIndex { $0.neighbour >= neighbour } ?? links.count
+    let isListed = place < links.count && links[place].neighbour == neighbour
+    var cost = isListed ? links[place].cost : planned
+    var isDown = isListed && links[place].isDown
+    switch change {
+    case .down: isDown = true
+    case .up: isDown = false
+    case .cost(_, let new):
+      precondition((1...Topology.highestCost).contains(new), "a cost is from 1 to 65,535")
+      cost = new
+    }
+    if isListed { links.remove(at: place) }
+    guard isDown || cost != planned else { return }
+    links.insert(LinkReport(neighbour: neighbour, cost: cost, isDown: isDown), at: place)
+  }
+}
+
+extension LinkChange {
+  fileprivate var neighbour: NodeID {
+    switch self {
+    case .down(let neighbour), .up(let neighbour), .cost(let neighbour, _): neighbour
+    }
+  }
+}
+
+/// The settings of the routing protocol; the same for all nodes of a mesh.
+public struct RoutingSettings: Hashable, Sendable {
+  /// The time between two summaries of a node, each sent to its next neighbor in turn. An advert that was lost on a
+  /// link is recovered within n intervals, if one of the link's ends has n neighbors.
+  public package(set) var refreshInterval = Nanoseconds.seconds(5)
+  /// The maximum number of adverts in one message.
+  public package(set) var advertsPerMessage = 64
+  /// The number of neighbors to which a node sends a summary when it starts, since it may have run before.
+  public package(set) var greetings = 4
+
+  public static let standard = RoutingSettings()
+}

@@ -1,0 +1,55 @@
+import FaultlinePrimitives
+
+/// A graph in compressed sparse rows: for each node its neighbors, in ascending order, and the costs of the links to
+/// them. Each link is in two rows.
+struct Rows: Hashable, Sendable {
+  /// The start of each node's row, followed by the end of the last row.
+  let offsets: ContiguousArray<UInt32>
+  let neighbours: ContiguousArray<UInt16>
+  let costs: ContiguousArray<UInt16>
+
+  /// - Parameter edges: links between existing nodes, without loops, in any order. Duplicates are kept, next to each
+  ///   other.
+  init(nodes: Int, edges: some Sequence<Edge>) {
+    // Each direction of a link is packed into one word, which sorts by row and then by neighbor.
+    var halves: ContiguousArray<UInt64> = []
+    for edge in edges {
+      let (first, second, cost) = (UInt64(edge.first.rawValue), UInt64(edge.second.rawValue), UInt64(edge.cost))
+      halves.append(first << 32 | second << 16 | cost)
+      halves.append(second << 32 | first << 16 | cost)
+    }
+    halves.sort()
+    var offsets = ContiguousArray<UInt32>(repeating: 0, count: nodes + 1)
+    for half in halves { offsets[Int(half >> 32) + 1] += 1 }
+    for node in 0..<nodes { offsets[node + 1] += offsets[node] }
+    self.offsets = offsets
+    neighbours = ContiguousArray(halves.lazy.map { UInt16(truncatingIfNeeded: $0 >> 16) })
+    costs = ContiguousArray(halves.lazy.map { UInt16(truncatingIfNeeded: $0) })
+  }
+
+  @inline(__always)
+  func row(_ node: Int) -> Range<Int> { Int(offsets[node])..<Int(offsets[node + 1]) }
+
+  /// The index of the link from `node` to `neighbour` in `neighbours` and `costs`; nil if there is none. O(log degree).
+  func position(of neighbour: Int, in node: Int) -> Int? {
+    neighbours.position(of: neighbour, in: row(node))
+  }
+}
+
+extension ContiguousArray<UInt16> {
+  /// The index of the value in an ascending part of the array; nil if it is not there. This runs twice for each message of a mesh. The
+  /// loop has no branch that depends on the values, because the processor would mispredict half of them.
+  func position(of value: Int, in part: Range<Int>) -> Int? {
+    guard !part.isEmpty else { return nil }
+    precondition(part.lowerBound >= 0 && part.upperBound <= count, "the part is within the array")
+    return withUnsafeBufferPointer { values in
+      var (first, length) = (part.lowerBound, part.count)
+      while length > 1 {
+        let half = length &>> 1
+        first &+= half & ((Int(values[first &+ half]) &- value &- 1) &>> 63)
+        length &-= half
+      }
+      return Int(values[first]) == value ? first : nil
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import FaultlinePrimitives
+
+/// How the nodes of a mesh are linked.
+public enum Shape: Hashable, Sendable {
+  /// Each node is linked with every other one, at cost 1.
+  case full
+  /// Each node is linked with the next one, and the last with the first, at cost 1.
+  case ring
+  /// A grid that is filled row by row, at cost 1. The last row may be shorter. `columns` is from 1 to the number of
+  /// nodes.
+  case grid(columns: Int)
+  /// Random points, uniformly distributed over a square. The closest n · `meanDegree` / 2 pairs are linked, rounded up,
+  /// with ties broken by the lower node numbers. If the graph is not connected, the shortest links between its
+  /// components are added, as in Kruskal's algorithm. The actual mean degree can therefore be higher than `meanDegree`.
+  ///
+  /// A link costs from 1 to 4: the quarter of the radius in which its length lies. The radius is the length of the
+  /// longest link before components are connected. The links that connect them are at least as long and cost 4.
+  ///
+  /// - `meanDegree`: from 0, which gives a spanning tree, to the lower of 256 and the number of nodes minus 1.
+  case randomGeometric(meanDegree: Int, seed: UInt64)
+  /// Each node but the first is linked to its parent, at cost 1. The tree is filled level by level. `children` is at least 1.
+  case tree(children: Int)
+  /// A ring in which each node is also linked to the next but one, and to `shortcuts` random others, at cost 1 (Newman and Watts,
+  /// "Renormalization group analysis of the small-world network model", 1999). A shortcut that exists already is left out.
+  case smallWorld(shortcuts: Int, seed: UInt64)
+  /// Each node is linked to `links` earlier ones, at cost 1, which are chosen in proportion to their degrees (Barabási and Albert,
+  /// "Emergence of scaling in random networks", 1999). `links` is at least 1.
+  case scaleFree(links: Int, seed: UInt64)
+  /// Exactly these links. The graph need not be connected.
+  case listed([Edge])
+}
+
+/// A link and its cost, which is the same in both directions.
+public struct Edge: Hashable, Sendable {
+  public let first: NodeID
+  public let second: NodeID
+  /// The cost of the link, from 1 to `Topology.highestCost`.
+  public let cost: UInt32
+
+  public init(_ first: NodeID, _ second: NodeID, cost: UInt32 = 1) {
+    self.first = first
+    self.second = second
+    self.cost = cost
+  }
+}
+
+/// Why a topology cannot be created: the invalid value, and in `description` what is allowed.
+public enum InvalidTopology: Error, Hashable, Sendable, CustomStringConvertible {
+  case nodes(Int)
+  case columns(Int, nodes: Int)
+  case meanDegree(Int, nodes: Int)
+  case outOfRange(Edge, nodes: Int)
+  case loop(Edge)
+  case doubled(Edge)
+  case cost(Edge)
+
+  public var description: String {
+    switch self {
+    case .nodes(let count): "\(count) nodes are not from 1 to \(Topology.mostNodes)"
+    case .columns(let columns, let nodes): "\(columns) columns of a grid are not from 1 to its \(nodes) nodes"
+    case .meanDegree(let degree, let nodes):
+      "a mean degree of \(degree) is not from 0 to \(Topology.highestMeanDegree(nodes: nodes))"
+    case .outOfRange(let edge, let nodes): "\(edge.summary) ends outside of the nodes 0 to \(nodes - 1)"
+    case .loop(let edge): "\(edge.summary) ends where it begins"
+    case .doubled(let edge): "\(edge.summary) is listed twice"
+    case .cost(let edge): "\(edge.summary) costs \(edge.cost), not from 1 to \(Topology.highestCost)"
+    }
+  }
+}
+
+extension Edge {
+  fileprivate var summary: String { "the link \(first.rawValue)–\(second.rawValue)" }
+}

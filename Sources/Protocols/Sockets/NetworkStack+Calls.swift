@@ -1,0 +1,178 @@
+import FaultlinePrimitives
+
+/// The system calls on sockets. They behave as in Linux for a socket that does not block.
+extension NetworkStack {
+  private static let ephemeralPorts = 32_768..<61_000
+  private static let largestDatagram = 65_507
+
+  package mutating func open(isStream: Bool) -> Int {
+    sockets.append(Socket(isStream: isStream))
+    return sockets.count - 1
+  }
+
+  package mutating func configure(_ socket: Int, _ options: SocketOptions) {
+    sockets[socket].options = options
+    sockets[socket].connection?.options = options
+  }
+
+  package func events(of socket: Int) -> SocketEvents { sockets[socket].events }
+  package func localAddress(of socket: Int) -> SocketAddress { sockets[socket].local }
+
+  package func peerAddress(of socket: Int) throws(SocketError) -> SocketAddress {
+    guard let remote = sockets[socket].remote, sockets[socket].connection?.isSynchronized ?? true
+    else {
+      throw .notConnected
+    }
+    return remote
+  }
+
+  package func unreadBytes(of socket: Int) -> Int {
+    sockets[socket].connection?.unread.count ?? sockets[socket].datagrams.first?.payload.count ?? 0
+  }
+
+  /// Throws the error that is pending, which clears it.
+  package mutating func takeError(of socket: Int) throws(SocketError) {
+    try sockets[socket].connection?.takeError()
+    if exchange(&sockets[socket].isRefused, with: false) { throw .connectionRefused }
+  }
+
+  // MARK: Addresses and connections
+
+  package mutating func bind(_ socket: Int, to address: SocketAddress) throws(SocketError) {
+    guard sockets[socket].local.port == 0 else { throw .invalid }
+    guard address.ip == SocketAddress.any || isLocal(address.ip) else { throw .addressNotAvailable }
+    var new = sockets[socket]
+    new.local = SocketAddress(ip: address.ip, port: address.port == 0 ? try freePort() : address.port)
+    guard !bound.contains(where: { new.conflicts(with: sockets[$0]) }) else { throw .addressInUse }
+    sockets[socket] = new
+    bound.append(socket)
+  }
+
+  private mutating func freePort() throws(SocketError) -> UInt16 {
+    for _ in Self.ephemeralPorts {
+      let port = UInt16(Self.ephemeralPorts.lowerBound + portsChosen % Self.ephemeralPorts.count)
+      portsChosen += 1
+      if !bound.contains(where: { sockets[$0].local.port == port }) { return port }
+    }
+    throw .addressNotAvailable
+  }
+
+  package mutating func listen(_ socket: Int, backlog: Int) throws(SocketError) {
+    guard sockets[socket].isStream else { throw .notSupported }
+    guard sockets[socket].connection == nil, !sockets[socket].isShutDown else { throw .invalid }
+    if sockets[socket].local.port == 0 { try bind(socket, to: sockets[socket].local) }
+    guard !bound.contains(where: { $0 != socket && sockets[socket].conflicts(with: sockets[$0]) }) else {
+      throw .addressInUse
+    }
+    sockets[socket].backlog = min(backlog, 4_096)
+  }
+
+  package mutating func accept(_ socket: Int) throws(SocketError) -> (socket: Int, peer: SocketAddress?) {
+    guard sockets[socket].backlog != nil else { throw sockets[socket].isStream ? .invalid : .notSupported }
+    guard !sockets[socket].waiting.isEmpty else { throw .wouldBlock }
+    let new = sockets[socket].waiting.removeFirst()
+    sockets[new].listener = nil
+    return (new, sockets[new].remote)
+  }
+
+  /// Gives the socket a port if it has none, and returns the addresses of its packets to `address`.
+  private mutating func route(_ socket: Int, to address: SocketAddress) throws(SocketError) -> Packet {
+    let target = address.ip == SocketAddress.any ? SocketAddress.loopback : address.ip
+    guard isLocal(target) || isReachable(target) else { throw .networkUnreachable }
+    if sockets[socket].local.port == 0 { try bind(socket, to: sockets[socket].local) }
+    var source = sockets[socket].local
+    if source.ip == SocketAddress.any {
+      source.ip = target >> 24 == 127 ? SocketAddress.loopback : isLocal(target) ? target : ip
+    }
+    guard isLocal(target) || source.ip == ip else { throw .invalid }
+    return Packet(.datagram, from: source, to: SocketAddress(ip: target, port: address.port))
+  }
+
+  /// - Parameter address: nil makes a UDP socket forget its peer.
+  package mutating func connect(_ socket: Int, to address: SocketAddress?) throws(SocketError) {
+    if let state = sockets[socket].connection?.state {
+      guard sockets[socket].awaitsConnect else { throw .alreadyConnected }
+      guard state != .synSent else { throw .alreadyInProgress }
+      sockets[socket].awaitsConnect = false
+      guard case .closed(let error, _) = state else { return }
+      // The program may try again with the same socket.
+      bound.removeAll { $0 == socket }
+      sockets[socket] = Socket(isStream: true, options: sockets[socket].options)
+      throw error ?? .connectionAborted
+    }
+    guard sockets[socket].backlog == nil else { throw .alreadyConnected }
+    guard let address else {
+      sockets[socket].local.ip = SocketAddress.any
+      sockets[socket].remote = nil
+      return
+    }
+    var header = try route(socket, to: address)
+    sockets[socket].local = header.source
+    sockets[socket].remote = header.destination
+    guard sockets[socket].isStream else { return }
+    header.connection = UInt64(socket) + 1
+    sockets[socket].connection = TCPConnection(.synSent, header, sockets[socket].options, at: clock)
+    sockets[socket].awaitsConnect = true
+    throw .inProgress
+  }
+
+  // MARK: Data
+
+  /// Returns the number of bytes that were taken.
+  package mutating func send(_ socket: Int, _ bytes: UnsafeRawBufferPointer, to address: SocketAddress? = nil)
+    throws(SocketError) -> Int
+  {
+    if let count = try sockets[socket].connection?.write(bytes) { return count }
+    guard !sockets[socket].isStream else { throw .brokenPipe }
+    guard let address = address ?? sockets[socket].remote else { throw .noDestination }
+    guard bytes.count <= Self.largestDatagram else { throw .messageTooLong }
+    try takeError(of: socket)
+    var datagram = try route(socket, to: address)
+    datagram.payload = Array(bytes)
+    outgoing.append(datagram)
+    return bytes.count
+  }
+
+  /// Returns the number of bytes, which for a datagram can be more than there was room for, and a datagram's sender.
+  package mutating func receive(_ socket: Int, into room: UnsafeMutableRawBufferPointer, peeks: Bool = false)
+    throws(SocketError) -> (count: Int, sender: SocketAddress?)
+  {
+    if let count = try sockets[socket].connection?.read(into: room, peeks: peeks) { return (count, nil) }
+    guard !sockets[socket].isStream else { throw .notConnected }
+    try takeError(of: socket)
+    guard let datagram = sockets[socket].datagrams.first else {
+      if sockets[socket].isShutDown { return (0, nil) } else { throw .wouldBlock }
+    }
+    room.copyBytes(from: datagram.payload.prefix(room.count))
+    if !peeks { sockets[socket].datagrams.removeFirst() }
+    return (datagram.payload.count, datagram.source)
+  }
+
+  // MARK: Ends
+
+  package mutating func shutDown(_ socket: Int, reading: Bool, writing: Bool) throws(SocketError) {
+    switch sockets[socket].connection?.state {
+    case .closed: throw .notConnected
+    case .synSent, .synReceived: sockets[socket].connection?.finish(.connectionReset)
+    case .established, .finWait, .closeWait, .closing:
+      sockets[socket].connection?.shutDown(reading: reading, writing: writing)
+    case nil:
+      let listens = sockets[socket].backlog != nil
+      if reading, listens { close(socket) }
+      if reading, listens || !sockets[socket].isStream { sockets[socket].isShutDown = true }
+      guard listens || sockets[socket].remote != nil else { throw .notConnected }
+    }
+  }
+
+  /// A connection stays until it has delivered what the program has written.
+  package mutating func close(_ socket: Int) {
+    guard sockets[socket].connection?.close(resets: false, at: clock, &outgoing) == nil else { return }
+    for other in bound where sockets[other].listener == socket {
+      sockets[other].connection?.close(resets: true, at: clock, &outgoing)
+    }
+    bound.removeAll { $0 == socket }
+    sockets[socket].backlog = nil
+    sockets[socket].waiting = []
+    sockets[socket].datagrams = []
+  }
+}

@@ -1,0 +1,108 @@
+import FaultlinePrimitives
+
+/// What a connection sends, and when it gives up. The limits are the defaults of Linux in tcp(7).
+extension TCPConnection {
+  /// `tcp_syn_retries`, `tcp_synack_retries`, `tcp_retries2` and `tcp_fin_timeout`, as times.
+  private static let connectLimit = Nanoseconds.seconds(127)
+  private static let acceptLimit = Nanoseconds.seconds(63)
+  private static let retransmissionLimit = Nanoseconds.milliseconds(924_600)
+  private static let orphanLimit = Nanoseconds.seconds(60)
+
+  /// When `transmit` has something to do without any call or arrival.
+  var deadline: Instant { isClosed ? .never : min(min(ackAt, retransmitAt), min(giveUpAt, keepaliveAt)) }
+
+  private var retransmissionTimeout: Nanoseconds {
+    let first = roundTrip.map { $0.mean + max(.milliseconds(200), $0.variation * 4) } ?? .seconds(1)
+    return min(min(first, .seconds(120)) * (1 << Int64(min(timeouts, 10))), .seconds(120))
+  }
+
+  private var giveUpAt: Instant {
+    guard retransmitAt != .never else { return isOrphan ? heardAt + Self.orphanLimit : .never }
+    if let limit = options.userTimeout { return waitingSince + limit }
+    guard isSynchronized else {
+      return waitingSince + (state == .synSent ? Self.connectLimit : Self.acceptLimit)
+    }
+    // A peer may keep its window closed as long as it answers the probes.
+    return (highest > acknowledged ? waitingSince : max(waitingSince, heardAt)) + Self.retransmissionLimit
+  }
+
+  private var keepaliveAt: Instant {
+    guard let keepalive = options.keepalive, retransmitAt == .never, isSynchronized else { return .never }
+    return heardAt + keepalive.idle + keepalive.interval * Int64(keepalives)
+  }
+
+  /// Appends all packets that are due.
+  mutating func transmit(at now: Instant, _ packets: inout [Packet]) {
+    if deadline <= now { fireTimers(at: now, &packets) }
+    guard !isClosed else { return }
+    if isSynchronized {
+      sendSegments(at: now, &packets)
+    } else if mustResend {
+      packets.append(packet(state == .synSent ? .syn : .synAck))
+    }
+    mustResend = false
+    if ackAt <= now { packets.append(packet(.ack)) }
+    if retransmitAt == .never, !isSynchronized || highest > acknowledged || !unacknowledged.isEmpty {
+      retransmitAt = now + retransmissionTimeout
+      waitingSince = now
+    }
+    if case .closing(let end) = state, acknowledged > end { finish(nil) }
+  }
+
+  private mutating func fireTimers(at now: Instant, _ packets: inout [Packet]) {
+    precondition(!isClosed, "a closed connection has no timers")
+    guard giveUpAt > now else { return finish(.timedOut) }
+    if keepaliveAt <= now, let keepalive = options.keepalive {
+      let isOver =
+        options.userTimeout.map { keepalives > 0 && now - heardAt >= $0 } ?? (keepalives >= keepalive.count)
+      guard !isOver else { return abort(.timedOut, &packets) }
+      // The probes keep their distance even if the first one is late, as it is after a pause.
+      if keepalives == 0 { heardAt = now - keepalive.idle }
+      keepalives += 1
+      packets.append(packet(.probe))
+    }
+    guard retransmitAt <= now else { return }
+    timeouts += 1
+    retransmitAt = now + retransmissionTimeout
+    if isSynchronized, highest == acknowledged { return packets.append(packet(.probe)) }
+    noteLoss()
+    next = acknowledged
+    congestionWindow = Self.segmentSize
+    recoveryEnd = 0
+    mustResend = !isSynchronized
+  }
+
+  private mutating func sendSegments(at now: Instant, _ packets: inout [Packet]) {
+    precondition(acknowledged <= next, "a timeout goes back to the first unacknowledged byte at most")
+    if mustResend { _ = sendSegment(from: acknowledged, &packets) }
+    while next - acknowledged < congestionWindow, let end = sendSegment(from: next, &packets) {
+      if timed == nil, next >= highest { timed = (end, now) }
+      next = end
+      highest = max(highest, end)
+    }
+  }
+
+  /// Returns the position after the segment; nil if there is nothing to send, or the peer has no room.
+  private mutating func sendSegment(from position: Int64, _ packets: inout [Packet]) -> Int64? {
+    let count = min(min(acknowledged + Int64(unacknowledged.count), peerWindowEnd) - position, Self.segmentSize)
+    guard count > 0 || position == end else { return nil }
+    var segment = packet(count > 0 ? .data : .fin)
+    segment.sequence = position
+    if count > 0 {
+      segment.payload = Array(unacknowledged.dropFirst(Int(position - acknowledged)).prefix(Int(count)))
+    }
+    packets.append(segment)
+    return position + max(count, 1)
+  }
+
+  /// Every packet acknowledges what has arrived.
+  mutating func packet(_ kind: Packet.Kind) -> Packet {
+    told = (expected, windowEnd)
+    ackAt = .never
+    var packet = header
+    packet.kind = kind
+    packet.acknowledged = expected
+    packet.windowEnd = windowEnd
+    return packet
+  }
+}

@@ -1,0 +1,73 @@
+import ArgumentParser
+import FaultlineSearch
+import Foundation
+
+/// `faultline-lab bench`: measures the selected rows.
+struct BenchCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "bench", abstract: "Measure how fast this program is.",
+    discussion: "Values are costs in CPU time. A ratio above 1 is faster than the reference.")
+
+  enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
+
+  @Option(help: "Print a table, or one JSON object for each row.")
+  var format = Format.text
+
+  @Option(
+    help: ArgumentHelp("Measure this row, or the rows that begin with NAME/; may be repeated.", valueName: "name"))
+  var only: [String] = []
+
+  @Option(help: "How often each side runs; medians are printed.")
+  var runs = 7
+
+  @Option(
+    help: ArgumentHelp("The source of the C++ reference; by default that of this package.", valueName: "file"))
+  var referenceSource: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "A trace from josephg/editing-traces, for the rows that begin with crdt/text.", valueName: "file"))
+  var editingTrace: String?
+
+  private static var groups: [any BenchmarkGroup] {
+    [
+      EventQueueBenchmark(), DigestBenchmark(), SimulationBenchmark(), CommitBenchmark(), SnapshotBenchmark(),
+      MeshBenchmark(), CRDTBenchmark(), GuestBenchmark(), ServerBenchmark(), LinearizabilityBenchmark(),
+      TelemetryBenchmark(),
+    ]
+  }
+
+  private var selected: [(group: any BenchmarkGroup, row: String)] {
+    func isSelected(_ row: String) -> Bool {
+      only.isEmpty || only.contains { row == $0 || row.hasPrefix($0 + "/") }
+    }
+    return Self.groups.flatMap { group in
+      (group.rows.filter(isSelected) + group.longRows.filter(only.contains)).map { (group, $0) }
+    }
+  }
+
+  func validate() throws {
+    guard (1...1000).contains(runs) else {
+      throw ValidationError("--runs is a number from 1 to 1000; found \(runs)")
+    }
+    guard !selected.isEmpty else {
+      throw ValidationError("no benchmark begins with '\(only.joined(separator: "', '"))'")
+    }
+  }
+
+  func run() throws {
+    FreedMemory.keepForNextRun()
+    let table = Table(format: format)
+    table.printHeader()
+    do {
+      for (group, row) in selected {
+        try table.printRow(group.measure(row, options: self))
+        // Shows the row while the next one is being measured.
+        fflush(nil)
+      }
+    } catch let error as ReferenceError {
+      complain(error.message)
+      throw ExitCode(70)
+    }
+  }
+}

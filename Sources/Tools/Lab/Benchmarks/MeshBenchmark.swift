@@ -1,0 +1,100 @@
+import FaultlineExperiments
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+
+/// Meshes of increasing size: failure detection alone, and complete meshes with links, routes, probes and requests.
+struct MeshBenchmark: BenchmarkGroup {
+  let name = "mesh"
+  let rows = [
+    "mesh/swim-100", "mesh/swim-1000", "mesh/swim-10000", "mesh/links-100", "mesh/links-1000", "mesh/geometric-100",
+    "mesh/geometric-1000", "mesh/healing-100", "mesh/healing-1000", "mesh/world-100", "mesh/world-1000",
+  ]
+  let longRows = [
+    "mesh/links-10000", "mesh/geometric-10000", "mesh/healing-10000", "mesh/world-10000", "mesh/world-long-10000",
+  ]
+
+  /// Measures simulated seconds per second of CPU time, with all checks on; the median of several runs.
+  func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
+    let parts = row.split(separator: "-")
+    guard let nodes = parts.last.flatMap({ Int($0) }) else { preconditionFailure("each row ends with a number") }
+    let healing = ", work: {exponential: {mean: 5ms}}, healing: {interval: 3s}"
+    let text =
+      switch parts[0] {
+      case "mesh/swim": Self.swim(nodes)
+      case "mesh/links": Self.links(nodes)
+      case "mesh/geometric": Self.routed(nodes, more: "")
+      case "mesh/world":
+        Self.routed(nodes, on: "{small_world: {shortcuts: 2}}", more: healing, isLong: parts[1] == "long")
+      default: Self.routed(nodes, more: healing)
+      }
+    let scenario = try ScenarioReader.read(text: text, file: "benchmark.yaml")
+    var speeds: [Double] = []
+    for _ in 0..<options.runs {
+      var result: RunResult?
+      let cost = ProcessClock.nanoseconds { result = try? Run(scenario, telemetry: .off).perform() }
+      guard let result, result.verdict == .pass else {
+        throw ReferenceError(message: "\(row): the run did not end well")
+      }
+      speeds.append(scenario.duration.seconds / (cost / 1e9))
+    }
+    return Benchmark(name: row, value: median(speeds), unit: "simulated s/CPU s", moreIsBetter: true)
+  }
+
+  /// A full mesh in which each node sends one probe per second, and three nodes crash.
+  private static func swim(_ nodes: Int) -> String {
+    """
+    faultline: 1
+    name: swim
+    duration: 30s
+    cluster:
+      nodes: \(nodes)
+      program: mesh
+      mesh: {hello: none, refresh: 1h}
+    network: {transport: datagram, latency: {uniform: [1ms, 5ms]}}
+    faults: [{at: 3s, for: 20s, crash: [n5, n50, n77]}]
+    expect: [safety, {measure: messages_sent, at_least: \(nodes * 50)}]
+    """
+  }
+
+  /// Hellos and the routes that result from them, and almost nothing else, because a node is probed only once per hour.
+  /// Three nodes crash, so that there are changes to spread.
+  private static func links(_ nodes: Int) -> String {
+    """
+    faultline: 1
+    name: links
+    duration: 30s
+    cluster:
+      nodes: \(nodes)
+      program: mesh
+      mesh: {topology: {random: {degree: 8}}, hello: 1s, period: 1h, probe_timeout: 1m}
+    network: {transport: datagram, latency: {uniform: [1ms, 5ms]}}
+    faults: [{at: 3s, for: 20s, crash: [n5, n50, n77]}]
+    expect: [safety, {measure: messages_sent, at_least: \(nodes * 50)}]
+    """
+  }
+
+  /// A mesh with eight neighbors per node on average. Each node sends hellos, a probe and a request
+  /// per second.
+  ///
+  /// - Parameter more: further settings of the mesh. With healing, a control loop runs every three seconds.
+  /// - Parameter isLong: whether a large mesh runs as long as the others, so that its start has the same weight.
+  private static func routed(
+    _ nodes: Int, on topology: String = "{random: {degree: 8}}", more: String, isLong: Bool = false
+  ) -> String {
+    // In a geometric mesh, routes get longer with the square root of the number of nodes, and 10,000 nodes send about two million messages
+    // per second.
+    let seconds = nodes > 1_000 && !isLong ? 10 : 30
+    return """
+      faultline: 1
+      name: geometric
+      duration: \(seconds)s
+      cluster:
+        nodes: \(nodes)
+        program: mesh
+        mesh: {topology: \(topology), hello: 1s, requests: \(nodes)/s\(more)}
+      network: {transport: datagram, latency: {uniform: [1ms, 5ms]}}
+      expect: [safety, {measure: operations_ok, at_least: \(nodes * (seconds - 5))}]
+      """
+  }
+}

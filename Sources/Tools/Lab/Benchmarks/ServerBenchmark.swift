@@ -1,0 +1,55 @@
+import FaultlineExperiments
+import FaultlineScenarioLanguage
+
+/// Unmodified servers on virtual time. The host and the servers take turns, so that on an idle machine the real time of a
+/// run is the processor time of all of them together.
+struct ServerBenchmark: BenchmarkGroup {
+  let name = "servers"
+  let rows: [String] = []
+  /// These need etcd and Redis.
+  let longRows = ["servers/etcd-idle", "servers/redis"]
+
+  private static let (seconds, operations) = (100, 50_000)
+
+  private static let etcd = """
+    duration: \(seconds)s
+    cluster:
+      nodes: 3
+      program: server
+      server:
+        command: >-
+          etcd --name ${name} --listen-peer-urls http://${ip}:2380 --initial-advertise-peer-urls http://${name}:2380
+          --initial-cluster n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
+    """
+
+  private static let redis = """
+    duration: 12s
+    cluster:
+      nodes: 1
+      program: server
+      server:
+        command: redis-server --protected-mode no
+        client: {command: redis-benchmark -h n1 -t set -n \(operations) -c 10 --csv}
+    workload: {type: own, start: 1s}
+    """
+
+  func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
+    let (text, amount, unit, proof) =
+      row == longRows[0]
+      ? (Self.etcd, Self.seconds, "simulated s/CPU s", "became leader")
+      : (Self.redis, Self.operations, "operations/CPU s", "\"SET\"")
+    let scenario = try ScenarioReader.read(
+      text: "faultline: 1\nname: servers\nexpect: [safety]\n" + text, file: "benchmark.yaml")
+    if let obstacle = scenario.cluster.program.processes?.obstacle { throw ReferenceError(message: obstacle) }
+    let speeds = try (0..<options.runs).map { _ in
+      let start = ContinuousClock.now
+      let result = try Run(scenario, telemetry: .off).perform()
+      guard result.violations.isEmpty, result.recording.output.lines.contains(where: { $0.text.contains(proof) })
+      else {
+        throw ReferenceError(message: "\(row) did not finish its work")
+      }
+      return Double(amount) / (start.duration(to: .now) / .seconds(1))
+    }
+    return Benchmark(name: row, value: median(speeds), unit: unit, reference: nil, moreIsBetter: true)
+  }
+}

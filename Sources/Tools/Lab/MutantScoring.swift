@@ -1,0 +1,135 @@
+import ArgumentParser
+import FaultlineCommand
+import FaultlineMutants
+import FaultlinePages
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarioLanguage
+import Foundation
+
+/// Runs each mutant in every scenario as soon as it is built, and writes the scoreboard.
+struct MutantScoring {
+  let command: MutantsCommand
+  let tree: WorkTree
+  let sources: [String: String]
+  let regressions: [String: [RegressionTrials.Kept]]
+  /// The scenarios that are run to find the defects; empty if only regressions are tested.
+  let files: [ScenarioFile]
+  /// The path of the program without a defect.
+  let core: String
+  /// The path of the scoreboard. It is nil if only some of the mutants were requested: their results are printed, but
+  /// do not replace the page with all mutants.
+  let out: String?
+  private var seeds: Int { command.seeds }
+
+  /// - Throws: `ExitCode` 1 if the program without a defect failed too or a regression does not hold, 70 if a mutant
+  ///   could not be built.
+  func keepScore(of mutants: [Mutant], from builder: MutantBuilder) throws {
+    var ledger = HuntLedger(path: "\(tree.folder)/hunts.jsonl")
+    var entries: [Scoreboard.Entry] = []
+    var trials = RegressionTrials(core: core, log: "\(tree.folder)/regression.log")
+    for mutant in mutants {
+      switch builder.outcome(for: mutant.id) {
+      case .built(let executable, let seconds):
+        if let seconds { tell("\(mutant.id): built in \(HumanFormat.duration(Int64(seconds * 1e9)))\n") }
+        try trials.carryOut(regressions[mutant.id] ?? [], of: mutant, on: executable, tell: tell)
+        entries.append(try hunt(mutant, executable, &ledger))
+      case .failed(let complaint):
+        Terminal.complain(complaint)
+        entries.append(Scoreboard.Entry(mutant: mutant, hunts: [], failure: "not built"))
+      case .interrupted: break
+      }
+      if Interruption.isRequested { break }
+    }
+    if trials.count > 0 { try Terminal.print("\(trials.sentence)\n") }
+    try finish(Scoreboard(entries, scenarios: files.map(\.scenario.name), seeds: seeds), entries, of: mutants)
+    if !trials.complaints.isEmpty { throw ExitCode(1) }
+  }
+
+  private func hunt(_ mutant: Mutant, _ executable: String, _ ledger: inout HuntLedger) throws -> Scoreboard.Entry {
+    let line = StatusLine(isOn: !command.quiet)
+    var hunts: [Hunt.State] = []
+    for file in files where !Interruption.isRequested {
+      let scenario = file.scenario.name
+      var state = try ledger[key(of: mutant, file)] ?? fresh(mutant, file)
+      let hunt = Hunt(
+        executable: executable, scenarioPath: file.path, log: "\(tree.folder)/hunt.log", jobs: command.jobs.count
+      ) { Interruption.isRequested }
+      let before = state
+      do {
+        defer { line.clear() }
+        try hunt.go(on: &state, upTo: seeds) { state in
+          line.show(
+            "\(mutant.id) \(scenario): \(state.seeds) of \(seeds) seeds, \(state.detections.count) found it")
+        }
+        try hunt.tryCore(core, on: &state)
+        if state != before { try ledger.note(state) }
+      } catch {
+        throw CommandError(error is HuntLedger.Unwritable ? .inputOutput : .internalError, "\(error)")
+      }
+      hunts.append(state)
+      tell("\(mutant.id) \(scenario): \(Self.sentence(state))\n")
+    }
+    return Scoreboard.Entry(mutant: mutant, hunts: hunts)
+  }
+
+  private static func sentence(_ state: Hunt.State) -> String {
+    let seeds = HumanFormat.count(UInt64(state.seeds), "seed")
+    guard let first = state.detections.first else { return "nothing in \(seeds)" }
+    return "found by \(state.detections.count) of \(seeds), \(first.checker) first"
+  }
+
+  // MARK: Identity of a hunt
+
+  /// The key of a hunt. It changes with the mutant, the sources and the scenario.
+  private func key(of mutant: Mutant, _ file: ScenarioFile) throws -> String {
+    var digest = Digest()
+    let text = (try? Data(contentsOf: URL(fileURLWithPath: file.path))) ?? Data()
+    digest.fold(bytes: Array(text))
+    return "\(WorkTree.name(of: mutant, in: sources))/\(file.scenario.name)-\(digest.hexadecimal.prefix(12))"
+  }
+
+  /// A new hunt. Its range of seeds depends only on the mutant and the scenario, not on which others are tested.
+  private func fresh(_ mutant: Mutant, _ file: ScenarioFile) throws -> Hunt.State {
+    var digest = Digest()
+    digest.fold(bytes: Array("\(mutant.id)/\(file.scenario.name)".utf8))
+    let range = UInt64(digest.hexadecimal.prefix(8), radix: 16) ?? 0
+    return Hunt.State(
+      key: try key(of: mutant, file), mutant: mutant.id, scenario: file.scenario.name,
+      firstSeed: range * 1_000_000 + 1)
+  }
+
+  private func draw(_ board: Scoreboard, to file: String) throws {
+    let defects = board.entries.map { entry in
+      let soonest = entry.soonest
+      return DetectionPage.Defect(
+        id: entry.mutant.id, sentence: entry.mutant.sentence, kind: entry.mutant.kind.rawValue,
+        scenario: soonest.scenario, checker: soonest.checker, mean: soonest.seeds.mean,
+        atLeast: soonest.seeds.atLeast,
+        atMost: soonest.seeds.atMost)
+    }
+    let page = DetectionPage(headline: "\(board.sentence).", seeds: seeds, defects: defects)
+    try OutputFile.write(page.bytes, to: file)
+  }
+
+  // MARK: Results
+
+  private func finish(_ board: Scoreboard, _ entries: [Scoreboard.Entry], of mutants: [Mutant]) throws {
+    if let out, entries.count == mutants.count, !Interruption.isRequested {
+      try OutputFile.write(board.markdown.utf8, to: out, makesFolder: true)
+    }
+    if let report = command.report, !entries.isEmpty, !files.isEmpty { try draw(board, to: report) }
+    if !entries.isEmpty, !files.isEmpty { try Terminal.print("\(board.sentence)\n") }
+    if Interruption.isRequested {
+      Terminal.tell("Interrupted; the same command goes on from here.\n")
+      throw ExitCode.interrupted
+    }
+    for alarm in board.falseAlarms { Terminal.complain("the core without a defect fails too: \(alarm)") }
+    if entries.contains(where: { $0.failure != nil }) { throw ExitCode.internalError }
+    if !board.falseAlarms.isEmpty { throw ExitCode(1) }
+  }
+
+  private func tell(_ text: String) {
+    if !command.quiet { Terminal.tell(text) }
+  }
+}

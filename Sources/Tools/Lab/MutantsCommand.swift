@@ -1,0 +1,196 @@
+import ArgumentParser
+import FaultlineCommand
+import FaultlineMutants
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import Foundation
+
+/// `faultline-lab mutants`: tests whether the checks find known defects.
+struct MutantsCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "mutants",
+    abstract: "Test whether the scenarios find known defects (mutation testing).",
+    discussion: """
+      Applies each patch of the folder separately to a copy of the package in .build/mutants, and builds it. The \
+      scenarios then run with one seed after another until ten seeds have found the defect, while the next mutant \
+      is built. If the command is interrupted, the same command continues. The results are written to a file when \
+      all mutants are done.
+
+      Before that, each mutant must fail its regressions, and the program without the defect must pass them. \
+      Regressions are the scenarios in scenarios/regressions that are named after the mutant.
+      """)
+
+  @Argument(help: "The folder of patches; by default Tests/Mutants.", completion: .directory)
+  var folder: String?
+
+  @Option(help: "Maximum number of seeds for each mutant in each scenario.")
+  var seeds = 2_000
+
+  @Option(
+    parsing: .upToNextOption, help: "Scenario files and folders; by default scenarios/hunt.",
+    completion: .file(extensions: ["yaml", "yml"]))
+  var scenarios: [String] = []
+
+  @Option(parsing: .upToNextOption, help: "Test only these mutants.")
+  var only: [String] = []
+
+  @Option(
+    help: ArgumentHelp(
+      "Write the results to this file; by default results/mutants.md if all mutants are tested.", valueName: "file")
+  )
+  var out: String?
+
+  @Option(
+    help: ArgumentHelp("Also write an HTML page that shows how soon each mutant is found.", valueName: "file"))
+  var report: String?
+
+  @OptionGroup var jobs: Jobs
+
+  @Flag(help: "Only check that every patch applies and compiles.")
+  var check = false
+
+  @Flag(help: "Only build the mutants, and print the paths of their programs.")
+  var build = false
+
+  @Flag(help: "Only build the mutants, and test whether each fails its regressions.")
+  var regressions = false
+
+  @Flag(help: "Build in debug mode, which takes seconds; the programs run about 50 times slower.")
+  var debug = false
+
+  @Flag(help: "With --build: build only the program without a defect.")
+  var core = false
+
+  @Flag(help: "Print only the result and errors, no progress.")
+  var quiet = false
+
+  func validate() throws {
+    guard (1...1_000_000).contains(seeds) else { throw ValidationError("--seeds is a number from 1 to 1,000,000") }
+    guard [check, build, regressions].count(where: { $0 }) < 2 else {
+      throw ValidationError("--check, --build and --regressions each do one thing alone; give one of them")
+    }
+    guard !core || (build && only.isEmpty && folder == nil) else {
+      throw ValidationError("--core goes with --build, and with no folder and no --only")
+    }
+    if regressions || build || check, !scenarios.isEmpty {
+      throw ValidationError("--scenarios are for a hunt; with --check, --build and --regressions there is none")
+    }
+  }
+
+  func run() throws {
+    let tree = WorkTree(home: try Self.home())
+    let own = "\(tree.home)/Tests/Mutants"
+    var mutants = try read(folder ?? own)
+    let sources = try tree.sources()
+    guard let swift = MutantBuilder.toolchain() else {
+      throw CommandError(.missingTool, "the Swift toolchain was not found: no 'swift' on the PATH")
+    }
+    try refuseMisfits(mutants, sources)
+    // Patches from other folders may have the same names, so the regressions are used only for the package's own
+    // patches.
+    let isOwn = URL(fileURLWithPath: folder ?? own).resolvingSymlinksInPath().path.hasPrefix(own)
+    let kept = try isOwn ? RegressionTrials.kept(in: tree.home) : [:]
+    if regressions { mutants.removeAll { kept[$0.id] == nil } }
+    if mutants.isEmpty {
+      let whose = only.isEmpty ? "any mutant" : only.joined(separator: ", ")
+      throw CommandError(.badInput, "found no regression of \(whose); expected one")
+    }
+    let files = try regressions || build || check ? [] : hunts(tree.home)
+    try? FileManager.default.createDirectory(atPath: tree.folder, withIntermediateDirectories: true)
+    Interruption.listen()
+    if check { return try typeCheck(mutants, sources, tree, swift) }
+    let lock = try takeTurn(in: tree.folder)
+    defer { close(lock) }
+    let builder = MutantBuilder(tree, sources: sources, swift: swift, configuration: debug ? .debug : .release) {
+      Interruption.isRequested
+    }
+    if build { return try printPrograms(of: self.core ? [.none] : mutants, from: builder) }
+    let core: String
+    let program = Invocation.executable.deletingLastPathComponent().appendingPathComponent("faultline")
+    do { core = try tree.keepCore(program.path) } catch {
+      throw CommandError(.inputOutput, "\(tree.folder): cannot write there")
+    }
+    builder.start(mutants)
+    let scoring = MutantScoring(
+      command: self, tree: tree, sources: sources, regressions: kept, files: files, core: core,
+      out: out ?? (folder == nil && only.isEmpty && !regressions ? "\(tree.home)/results/mutants.md" : nil))
+    try scoring.keepScore(of: mutants, from: builder)
+  }
+
+  private func hunts(_ home: String) throws -> [ScenarioFile] {
+    try ScenarioFiles.read(scenarios.isEmpty ? ["\(home)/scenarios/hunt"] : scenarios)
+  }
+
+  /// Waits until no other process uses the work tree. Two at the same time would build each other's defects.
+  private func takeTurn(in folder: String) throws -> Int32 {
+    let path = "\(folder)/lock"
+    let file = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
+    guard file >= 0 else { throw CommandError(.inputOutput, "\(path): cannot write the file") }
+    if flock(file, LOCK_EX | LOCK_NB) == 0 { return file }
+    if !quiet { Terminal.tell("Another one is at work in \(folder); waiting for its end.\n") }
+    guard flock(file, LOCK_EX) == 0, !Interruption.isRequested else { throw ExitCode.interrupted }
+    return file
+  }
+
+  private func printPrograms(of mutants: [Mutant], from builder: MutantBuilder) throws {
+    builder.start(mutants)
+    try refuse(mutants, .internalError) { mutant in
+      switch builder.outcome(for: mutant.id) {
+      case .built(let executable, _): try Terminal.print(executable + "\n")
+      case .failed(let complaint): return complaint
+      case .interrupted: throw ExitCode.interrupted
+      }
+      return nil
+    }
+  }
+
+  /// Prints the complaint about each mutant that has one, and throws the exit code if there are any.
+  private func refuse(_ mutants: [Mutant], _ code: ExitCode, complaint: (Mutant) throws -> String?) throws {
+    let complaints = try mutants.compactMap { mutant in
+      let complaint = try complaint(mutant)
+      if let complaint { Terminal.complain(complaint) }
+      return complaint
+    }
+    if !complaints.isEmpty { throw code }
+  }
+
+  /// The folder of the package from which this program was built.
+  private static func home() throws -> String {
+    var folder = Invocation.executable.deletingLastPathComponent()
+    while folder.path != "/" {
+      let has = { FileManager.default.fileExists(atPath: folder.appendingPathComponent($0).path) }
+      if has("Package.swift"), has("Sources/Tools/Main") { return folder.path }
+      folder.deleteLastPathComponent()
+    }
+    throw CommandError(
+      .badInput, "the package's folder was not found above this program; mutants are built from its sources")
+  }
+
+  private func read(_ folder: String) throws -> [Mutant] {
+    do {
+      return try MutantFolder.read(folder, only: only)
+    } catch {
+      for complaint in error.all { Terminal.complain("\(complaint)") }
+      throw ExitCode.badInput
+    }
+  }
+
+  private func refuseMisfits(_ mutants: [Mutant], _ sources: [String: String]) throws {
+    try refuse(mutants, .badInput) { mutant in
+      do { _ = try mutant.planted(in: sources) } catch { return "\(error)" }
+      return nil
+    }
+  }
+
+  private func typeCheck(_ mutants: [Mutant], _ sources: [String: String], _ tree: WorkTree, _ swift: String) throws
+  {
+    let modules = Invocation.executable.deletingLastPathComponent().appendingPathComponent("Modules").path
+    let check = TypeCheck(swift: swift, tree: tree, modules: modules)
+    try refuse(mutants, .badInput) { mutant in
+      guard !Interruption.isRequested else { throw ExitCode.interrupted }
+      let complaint = try check.complaint(of: mutant, in: sources)
+      if complaint == nil, !quiet { try Terminal.print("\(mutant.id): applies and compiles\n") }
+      return complaint.map { "\(mutant.path): does not compile: \($0)" }
+    }
+  }
+}

@@ -1,0 +1,175 @@
+#if Live
+import ArgumentParser
+import FaultlineCommand
+import Foundation
+import FaultlineLive
+
+struct KVCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "kv", abstract: "Read and write keys, and administer a cluster.",
+    subcommands: [Put.self, Get.self, Cas.self, Delete.self, Scan.self, Status.self, Members.self, Transfer.self])
+
+  struct Cluster: ParsableArguments {
+    @Option(
+      help: ArgumentHelp(
+        "The file of a client or of a node; by default that in FAULTLINE_CONFIG.", valueName: "file"))
+    var config: String?
+
+    @Option(help: "Use this protocol instead of that in the file.")
+    var transport: TransportKind?
+
+    @Option(help: ArgumentHelp("Give up after this time.", valueName: "time"))
+    var timeout = TimeSpan(argument: "5s")!
+
+    func client() throws -> LiveClient {
+      guard let path = config ?? ProcessInfo.processInfo.environment["FAULTLINE_CONFIG"] else {
+        throw CommandError(.validationFailure, "give --config, or set FAULTLINE_CONFIG; 'init' writes such a file")
+      }
+      var access = try ClusterAccess(path: path)
+      access.transport = transport ?? access.transport
+      guard access.transport != .http2 || access.usesTLS else {
+        throw CommandError(.badInput, "\(path): http2 needs `tls`")
+      }
+      return try LiveClient(access, timeout: timeout.duration)
+    }
+  }
+
+  struct Put: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(abstract: "Write a key.")
+    @Argument var key: String
+    @Argument(help: "By default, standard input.") var value: String?
+    @OptionGroup var cluster: Cluster
+
+    func run() async throws {
+      let bytes = try value.map { Array($0.utf8) } ?? Array(FileHandle.standardInput.readToEnd() ?? Data())
+      try await cluster.client().put(Array(key.utf8), bytes)
+    }
+  }
+
+  struct Get: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Print the value of a key and a newline. The exit code is 1 if it is absent.")
+    @Argument var key: String
+    @Option(help: "What the read may return.") var consistency = LiveClient.Consistency.linearizable
+    @OptionGroup var cluster: Cluster
+
+    func run() async throws {
+      guard let value = try await cluster.client().get(Array(key.utf8), consistency) else {
+        throw CommandError(.failure, "\(key) is absent")
+      }
+      try Terminal.write(value + "\n".utf8)
+    }
+  }
+
+  struct Cas: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Write a key if it has the expected value. The exit code is 1 if it has not.")
+    @Argument var key: String
+    @Argument var value: String
+    @Option(help: "By default, the key must be absent.") var expect: String?
+    @OptionGroup var cluster: Cluster
+
+    func run() async throws {
+      guard
+        try await cluster.client().compareAndSet(
+          Array(key.utf8), expected: expect.map { Array($0.utf8) }, new: Array(value.utf8))
+      else {
+        throw CommandError(.failure, expect.map { "\(key) does not have the value \($0)" } ?? "\(key) exists")
+      }
+    }
+  }
+
+  struct Delete: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(abstract: "Remove a key.")
+    @Argument var key: String
+    @OptionGroup var cluster: Cluster
+
+    func run() async throws { try await cluster.client().delete(Array(key.utf8)) }
+  }
+
+  struct Scan: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Print the keys with a prefix in order, each with a tab and its value.")
+    @Argument var prefix = ""
+    @OptionGroup var cluster: Cluster
+
+    func run() async throws {
+      let client = try cluster.client()
+      var after: [UInt8]?
+      repeat {
+        let page = try await client.scan(prefix: Array(prefix.utf8), after: after, limit: 10_000)
+        try Terminal.write(page.pairs.flatMap { [$0.key, [9], $0.value, [10]].joined() })
+        after = page.hasMore ? page.pairs.last?.key : nil
+      } while after != nil
+    }
+  }
+
+  struct Status: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Print each node's view of the cluster. The exit code is 69 if none leads.")
+    @OptionGroup var cluster: Cluster
+
+    func run() async throws {
+      let client = try cluster.client()
+      var hasLeader = false
+      for node in client.nodes {
+        var line: String
+        do {
+          let status = try await client.status(of: node)
+          hasLeader = hasLeader || status.role == "leader"
+          line = "\(status.role) in term \(status.term), applied \(status.applied), \(status.members)"
+          if !(status.voters + status.learners).contains(node) { line = "not a member" }
+          if status.isImpaired { line += ", has lost data" }
+        } catch { line = "no status: \(error)" }
+        try Terminal.print("\(node)  \(line)\n")
+      }
+      if !hasLeader { throw LiveError(.unavailable, "no node that answers is the leader") }
+    }
+  }
+
+  struct Members: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Change the members, and wait until that is committed.")
+    @Option(help: ArgumentHelp("Make this running node a voter; may be repeated.", valueName: "node")) var add:
+      [String] = []
+    @Option(help: ArgumentHelp("Make this node a learner; may be repeated.", valueName: "node")) var learn:
+      [String] = []
+    @Option(help: ArgumentHelp("Remove this node; may be repeated.", valueName: "node")) var remove: [String] = []
+    @Flag(help: "Abandon a change that waits for a new voter.") var abandon = false
+    @OptionGroup var cluster: Cluster
+
+    func validate() throws {
+      guard abandon == (add + learn + remove).isEmpty else {
+        throw ValidationError(
+          "give any of --add, --learn and --remove, or only --abandon; 'kv status' lists the members")
+      }
+    }
+
+    func run() async throws {
+      let client = try cluster.client()
+      let status =
+        try await abandon
+        ? client.abandonMembershipChange() : client.changeMembership(add: add, learn: learn, remove: remove)
+      try Terminal.print(status.members + "\n")
+    }
+  }
+
+  struct Transfer: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(abstract: "Make another node the leader.")
+    @Argument(help: "By default, the voter with the longest log.") var node: String?
+    @OptionGroup var cluster: Cluster
+
+    func run() async throws {
+      try Terminal.print(
+        "\(await cluster.client().transferLeadership(to: node).leader ?? "no node") is the leader\n")
+    }
+  }
+}
+
+extension LiveClient.Status {
+  fileprivate var members: String {
+    "voters " + voters.joined(separator: " ")
+      + (learners.isEmpty ? "" : ", learners " + learners.joined(separator: " ")) + (isChanging ? ", changing" : "")
+  }
+}
+#endif

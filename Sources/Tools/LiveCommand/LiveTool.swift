@@ -1,0 +1,87 @@
+#if Live
+import ArgumentParser
+import FaultlineCertificates
+import FaultlineIdentity
+import Faultline
+import FaultlineCommand
+import FaultlineIncludedPrograms
+import Foundation
+import FaultlineLive
+import FaultlineLiveHost
+
+/// The command line of `faultline-live`.
+struct LiveTool: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "faultline-live",
+    abstract: "Run the simulated key-value store as real processes, use it, and test it with the same scenarios.",
+    discussion: """
+      Exit codes: 0 success · 1 a violation, or a key that is absent or has another value · 2 inconclusive · 64 usage · \
+      65 bad input · 69 unavailable, and nothing was changed · 74 input or output failed · 75 the outcome is unknown · \
+      77 not permitted · 130 interrupted.
+      """,
+    version: Version.text,
+    subcommands: [
+      InitCluster.self, RunNode.self, KVCommand.self, RunLive.self, Parity.self, Bench.self, Serve.self,
+      Export.self, ListKeys.self, SPIRECommand.self, CertsCommand.self, Simulate.self,
+    ])
+
+  static func start() async {
+    prepareProcess()
+    IncludedPrograms.add()
+    guard getenv(JobQueue.simulatorVariable) == nil else { return await FaultlineTool.main() }
+    do {
+      var command = try await asyncParseAsRoot(nil)
+      if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
+    } catch {
+      exit(
+        withError: ExitCode.reporting(exitCode(of: error).map { CommandError($0, "\(error)") } ?? error) ?? error)
+    }
+  }
+
+  private static func exitCode(of error: any Error) -> ExitCode? {
+    switch (error as? LiveError)?.code {
+    case nil where error is InvalidName || error is MalformedData || error is Refusal: .badInput
+    case nil: error is StorageError ? .inputOutput : nil
+    case .invalidArgument, .tooLarge, .conflict: .badInput
+    case .unauthenticated, .permissionDenied: ExitCode(77)
+    case .notLeader, .unavailable, .overloaded: .missingTool
+    case .deadlineExceeded, .connectionLost, .sessionExpired: ExitCode(75)
+    }
+  }
+}
+
+struct Simulate: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "sim",
+    abstract: "Run a command of 'faultline' in this build, which can simulate with real certificates.")
+
+  @Argument(parsing: .captureForPassthrough, help: "Such as: run scenarios/identity --set identity.fidelity=x509")
+  var arguments: [String] = []
+
+  func run() throws {
+    // The simulator reads its arguments itself, and starts more processes of its own program.
+    setenv(JobQueue.simulatorVariable, "1", 1)
+    setenv("FAULTLINE_SUBCOMMAND", "sim", 1)
+    var signals = sigset_t()
+    pthread_sigmask(SIG_SETMASK, &signals, nil)
+    execv(Invocation.executable.path, ([CommandLine.arguments[0]] + arguments).map { strdup($0) } + [nil])
+    throw CommandError(.internalError, "cannot start the simulator: \(String(cString: strerror(errno)))")
+  }
+}
+
+extension TransportKind: ExpressibleByArgument {}
+extension OTLPProtocol: ExpressibleByArgument {}
+extension LiveClient.Consistency: ExpressibleByArgument {}
+
+extension Address: ExpressibleByArgument {
+  package init?(argument: String) { self.init(argument) }
+}
+
+struct TransportOptions: ParsableArguments {
+  @Option(help: "The protocol between the processes. http2 implies --tls.")
+  var transport = TransportKind.grpc
+
+  @Flag(help: "Use mutual TLS, with new certificates.")
+  var tls = false
+}
+#endif

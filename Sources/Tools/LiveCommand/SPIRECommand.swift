@@ -1,0 +1,192 @@
+#if Live
+import ArgumentParser
+import FaultlineCertificates
+import FaultlineCommand
+import Foundation
+import FaultlineIdentity
+import FaultlineLive
+import FaultlineLiveHost
+
+struct SPIRECommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "spire",
+    abstract: "Serve SPIFFE identities on this machine, fetch them, and administer a SPIRE server.",
+    subcommands: [
+      Serve.self, Fetch.self, Entry.self, Agent.self, Mint.self, Bundle.self, Federation.self, Health.self,
+    ])
+
+  struct Serve: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Run a server with the SPIRE Server API and the Workload API.",
+      discussion:
+        "The folder gets the sockets admin.sock and workload.sock, and the file state.json with the keys of the roots."
+    )
+
+    @Option(help: ArgumentHelp("The server's folder.", valueName: "dir")) var data = "results/spire"
+    @Option(help: "The trust domain.", transform: TrustDomain.init) var trustDomain = try! TrustDomain(
+      "example.org")
+    @Option(help: ArgumentHelp("The lifetime of an SVID whose entry has none.", valueName: "time")) var svidTTL =
+      TimeSpan(argument: "1h")!
+    @Option(help: ArgumentHelp("The lifetime of a root, at least six times that of an SVID.", valueName: "time"))
+    var rootTTL = TimeSpan(argument: "24h")!
+    @Option(help: ArgumentHelp("Also serve the Server API here, with TLS.", valueName: "host:port")) var listen:
+      Address?
+    @Option(
+      help: ArgumentHelp(
+        "Also serve the Workload API at a path that other users can reach, or at tcp://127.0.0.1:PORT.",
+        valueName: "address"),
+      transform: SPIREAddress.init)
+    var workloadAPI: [SPIREAddress] = []
+    @Option(
+      help: ArgumentHelp("Serve CRLs and OCSP here, and name this address in each SVID.", valueName: "host:port"))
+    var http: Address?
+    @Option(
+      help: ArgumentHelp("The roots of the certificates with which agents may attest (x509pop).", valueName: "file")
+    ) var nodeRoots: String?
+
+    func validate() throws {
+      guard svidTTL.seconds <= rootTTL.seconds / 6 else {
+        throw ValidationError("--root-ttl is at least six times --svid-ttl")
+      }
+      for case .tcp(let address) in workloadAPI where !address.isLoopback {
+        throw ValidationError(
+          "\(address) is not a loopback address; the Workload API sends private keys without TLS")
+      }
+    }
+
+    func run() async throws {
+      Interruption.listen()
+      var settings = EmbeddedServer.Settings(data: data, trustDomain: trustDomain)
+      (settings.svidLifetime, settings.rootLifetime, settings.http) = (
+        Int64(svidTTL.seconds), Int64(rootTTL.seconds), http
+      )
+      settings.serverAPI = try (listen.map { [.tcp($0)] } ?? []) + [SPIREAddress(data + "/admin.sock")]
+      settings.workloadAPI = try [SPIREAddress(data + "/workload.sock")] + workloadAPI
+      settings.nodeRoots = try nodeRoots.map(PEM.read) ?? []
+      try await EmbeddedServer(settings).run { Interruption.isRequested }
+    }
+  }
+
+  struct Fetch: AsyncParsableCommand {
+    enum Kind: String, CaseIterable, ExpressibleByArgument {
+      case x509, jwt, x509Bundles = "x509-bundles", jwtBundles = "jwt-bundles"
+    }
+
+    static let configuration = CommandConfiguration(
+      abstract: "Get the SVIDs of this process, or its bundles, from a Workload API.")
+
+    @Argument(help: "What to get.") var kind = Kind.x509
+    @Option(
+      help: "unix:///PATH, tcp://HOST:PORT or the path of a socket. SPIFFE_ENDPOINT_SOCKET changes the default.")
+    var endpoint = ProcessInfo.processInfo.environment["SPIFFE_ENDPOINT_SOCKET"] ?? "results/spire/workload.sock"
+    @Option(help: "Only this ID.", transform: SPIFFEID.init) var id: SPIFFEID?
+    @Option(help: "Whom a JWT is for.") var audience: [String] = []
+    @Option(
+      help: ArgumentHelp("Write svid.pem, svid.key and bundle.pem of the first X.509-SVID here.", valueName: "dir"))
+    var write: String?
+    @Flag(help: "Go on, and get each change.") var watch = false
+
+    func validate() throws {
+      guard audience.isEmpty != (kind == .jwt), kind != .jwt || !watch, kind == .x509 || write == nil else {
+        throw ValidationError("jwt needs --audience and has no --watch, and only x509 has --write")
+      }
+    }
+
+    func run() async throws {
+      let client = try WorkloadClient(endpoint: endpoint)
+      switch kind {
+      case .jwt:
+        for svid in try await client.jwtSVIDs(audience: audience, id: id) { try Terminal.print(svid.token + "\n") }
+      case .x509Bundles: try await follow(client.x509Bundles()) { try show($0.bundles) }
+      case .jwtBundles: try await follow(client.jwtBundles(), show)
+      case .x509:
+        try await follow(client.x509Contexts()) { context in
+          let identities = context.identities.filter { $0.svid.id == id ?? $0.svid.id }
+          guard let first = identities.first else {
+            throw LiveError(.permissionDenied, "this process only gets \(context.identities)")
+          }
+          if let write {
+            if identities.count > 1 {
+              Terminal.tell("writing the first of these SVIDs; --id chooses another one\n")
+            }
+            try first.write(to: write, context.bundles.first { $0.trustDomain == first.svid.id.trustDomain })
+          }
+          for identity in identities { try identity.show() }
+        }
+      }
+    }
+
+    private func follow<Value>(_ updates: WorkloadClient.Updates<Value>, _ use: (Value) throws -> Void) async throws
+    {
+      for await update in updates {
+        if watch, case .failure(let error) = update {
+          Terminal.tell("trying again: \(error)\n")
+        } else {
+          try use(update.get())
+        }
+        if !watch { return }
+      }
+    }
+  }
+
+  struct Mint: ServerCommand {
+    static let configuration = CommandConfiguration(abstract: "Have an SVID issued without an entry.")
+
+    @Argument(help: "The ID.", transform: SPIFFEID.init) var id: SPIFFEID
+    @Option(help: ArgumentHelp("Write an X.509-SVID here, as svid.pem, svid.key and bundle.pem.", valueName: "dir"))
+    var write: String?
+    @Option(help: "Print a JWT for this audience.") var audience: [String] = []
+    @Option(help: "A DNS name of the X.509-SVID.") var dns: [String] = []
+    @Option(help: ArgumentHelp("The lifetime.", valueName: "time")) var ttl: TimeSpan?
+    @OptionGroup var options: ServerOptions
+
+    func validate() throws {
+      if (write == nil) == audience.isEmpty { throw ValidationError("give either --write or --audience") }
+    }
+
+    func run(_ client: SPIREClient) async throws {
+      guard let write else {
+        return try await Terminal.print(client.mintJWT(id, audience: audience, lifetime: ttl?.seconds ?? 0) + "\n")
+      }
+      let identity = try await client.mintX509(id, lifetime: ttl?.seconds ?? 0, dnsNames: dns)
+      try await identity.write(to: write, client.bundle())
+      try identity.show()
+    }
+  }
+
+  struct Health: ServerCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Ask each server whether it serves. The exit code is 69 if one does not.")
+    @OptionGroup var options: ServerOptions
+
+    func run(_ client: SPIREClient) async throws {
+      let answers = await client.health()
+      for (server, problem) in answers { try Terminal.print((problem?.message ?? "\(server): serving") + "\n") }
+      if answers.contains(where: { $0.problem != nil }) { throw ExitCode.missingTool }
+    }
+  }
+}
+
+/// Prints one line of JSON for each bundle.
+func show(_ bundles: [TrustBundle]) throws {
+  for bundle in bundles {
+    try Terminal.print("{\"\(bundle.trustDomain)\":\(String(decoding: bundle.json(), as: UTF8.self))}\n")
+  }
+}
+
+extension X509Identity {
+  func show() throws { try Terminal.print("\(svid.id), valid until \(svid.validity.notAfter.text)\n") }
+
+  func write(to path: String, _ bundle: TrustBundle?) throws {
+    let folder = try Folder(creating: path)
+    try folder.replace("bundle.pem", with: Array(PEM.encode(bundle?.x509Authorities ?? []).utf8))
+    try folder.replace("svid.key", with: Array(PEM.encode([key], label: "PRIVATE KEY").utf8))
+    try folder.replace("svid.pem", with: Array(PEM.encode(svid.chain).utf8))
+  }
+}
+
+extension TimeSpan {
+  /// At least 1.
+  var seconds: Int32 { max(1, Int32(clamping: duration.components.seconds)) }
+}
+#endif

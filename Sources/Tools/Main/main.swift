@@ -1,0 +1,5 @@
+import FaultlineCommand
+import FaultlineIncludedPrograms
+
+IncludedPrograms.add()
+await FaultlineTool.main()

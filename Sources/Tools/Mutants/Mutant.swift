@@ -1,0 +1,119 @@
+import FaultlineExperiments
+import Foundation
+
+/// A known defect, as a patch that introduces it into the program: a description, its source and the change.
+package struct Mutant: Sendable {
+  package enum Kind: String, Hashable, Sendable, CaseIterable {
+    /// The cluster violates a safety property.
+    case safety
+    /// Safety always holds, but the cluster stalls or churns.
+    case liveness
+    /// Two runs with the same seed differ.
+    case nondeterminism
+  }
+
+  /// The name of the patch file, without its extension.
+  package let id: String
+  package let sentence: String
+  /// Where the defect was found, such as an issue of another project: `Xraft#33`.
+  package let source: String
+  package let kind: Kind
+  /// The fault that exposes the defect.
+  package let fault: String?
+  /// The checks that are expected to detect the defect.
+  package let oracle: String?
+  package let path: String
+  /// The text of the whole patch: `key: value` lines, followed by a unified diff.
+  package let text: String
+
+  /// The program without a defect, built in the same way as the mutants.
+  package static let none = Mutant(id: "core", kind: .safety, header: [:], path: "", text: "")
+
+  private init(id: String, kind: Kind, header: [String: String], path: String, text: String) {
+    self.id = id
+    self.kind = kind
+    sentence = header["sentence"] ?? ""
+    source = header["source"] ?? ""
+    (fault, oracle) = (header["fault"], header["oracle"])
+    (self.path, self.text) = (path, text)
+  }
+
+  /// Reads a patch.
+  ///
+  /// - Parameter path: `…/<id>.patch`.
+  package init(_ text: String, path: String) throws(MutantError) {
+    let (required, optional) = (["id", "sentence", "source", "kind"], ["fault", "oracle"])
+    var header: [String: String] = [:]
+    for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated()
+    where !line.isEmpty {
+      if line.hasPrefix("--- ") { break }
+      let key = String(line.prefix { $0 != ":" })
+      guard (required + optional).contains(key), line.dropFirst(key.count).hasPrefix(": "), header[key] == nil
+      else {
+        let keys = (required + optional).joined(separator: ", ")
+        throw MutantError("\(path):\(index + 1): found '\(line)'; expected one of \(keys), each once and with ': '")
+      }
+      header[key] = String(line.dropFirst(key.count + 2))
+    }
+    if let missing = required.first(where: { header[$0]?.isEmpty ?? true }) {
+      throw MutantError("\(path): found no '\(missing)'; expected a line '\(missing): …' before the diff")
+    }
+    guard let id = header["id"], path.hasSuffix("/\(id).patch") else {
+      throw MutantError("\(path): found the id '\(header["id"]!)'; expected it as the file is called")
+    }
+    guard let kind = Kind(rawValue: header["kind"]!) else {
+      throw MutantError(
+        "\(path): found the kind '\(header["kind"]!)'; expected safety, liveness or nondeterminism")
+    }
+    self.init(id: id, kind: kind, header: header, path: path, text: text)
+    guard !paths.isEmpty, paths.allSatisfy({ $0.hasPrefix("Sources/") }) else {
+      throw MutantError("\(path): found no change of a source; expected a unified diff with '+++ b/Sources/…'")
+    }
+  }
+
+  /// The files that the patch changes, relative to the package's folder.
+  package var paths: [String] {
+    text.split(separator: "\n").filter { $0.hasPrefix("+++ b/") }.map {
+      String($0.dropFirst(6).prefix { $0 != "\t" })
+    }
+  }
+
+  /// The sources with the patch applied by `git`.
+  ///
+  /// - Throws: what `git` says if the patch does not apply.
+  package func planted(in sources: [String: String]) throws -> [String: String] {
+    // The program without a defect has no patch, and `git` rejects an empty one.
+    guard !text.isEmpty else { return sources }
+    let manager = FileManager.default
+    let folder = manager.temporaryDirectory.appendingPathComponent("faultline-patch-\(UUID().uuidString)")
+    defer { try? manager.removeItem(at: folder) }
+    var files = ["patch": text]
+    for path in paths { files[path] = sources[path] }
+    for (path, text) in files {
+      let file = folder.appendingPathComponent(path)
+      try manager.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+      try Data(text.utf8).write(to: file)
+    }
+    // Within a repository, `git` would apply the patch to that.
+    let git = try ChildProcess(
+      ["/usr/bin/env", "git", "-C", folder.path, "apply", "patch"], errors: .output,
+      environment: ["GIT_CEILING_DIRECTORIES": folder.deletingLastPathComponent().path, "GIT_DIR": nil])
+    let said = git.rest()
+    guard git.wait().status == 0 else {
+      let reason = said.prefix { $0 != "\n" }.trimmingPrefix("error: ")
+      throw MutantError("\(path): \(reason); expected a patch that applies to the sources")
+    }
+    var planted = sources
+    for path in paths {
+      planted[path] = try String(contentsOf: folder.appendingPathComponent(path), encoding: .utf8)
+    }
+    return planted
+  }
+}
+
+/// Why mutants cannot be read, built or run.
+package struct MutantError: Error, CustomStringConvertible {
+  package let description: String
+
+  init(_ description: String) { self.description = description }
+}

@@ -1,0 +1,116 @@
+import FaultlineExperiments
+import Foundation
+import Synchronization
+
+/// Builds one mutant after another in the work tree, while earlier ones are being tested, and keeps the executables.
+package final class MutantBuilder: Sendable {
+  /// The build configuration of mutants. A debug build takes only seconds, because only changed files are compiled, but
+  /// the program runs about 50 times slower. That is enough for regressions and a few seeds.
+  package enum Configuration: String, Sendable {
+    case release, debug
+
+    fileprivate var arguments: [String] {
+      // Without this option, a release build type-checks each module twice, once for its interface and once for its
+      // code.
+      self == .release ? ["-Xswiftc", "-no-emit-module-separately-wmo"] : []
+    }
+  }
+
+  package enum Outcome: Sendable {
+    /// `seconds` is nil if the executable existed already.
+    case built(executable: String, seconds: Double?)
+    case failed(String)
+    case interrupted
+  }
+
+  private let tree: WorkTree
+  private let sources: [String: String]
+  private let swift: String
+  private let configuration: Configuration
+  private let isInterrupted: @Sendable () -> Bool
+  private let outcomes = Mutex<[String: Outcome]>([:])
+
+  /// - Parameter swift: the path of the toolchain's `swift`.
+  package init(
+    _ tree: WorkTree, sources: [String: String], swift: String, configuration: Configuration = .release,
+    isInterrupted: @escaping @Sendable () -> Bool
+  ) {
+    self.tree = tree
+    self.sources = sources
+    self.swift = swift
+    self.configuration = configuration
+    self.isInterrupted = isInterrupted
+  }
+
+  /// The path of the toolchain's `swift`; nil if there is none on the PATH.
+  package static func toolchain() -> String? {
+    let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
+    return folders.map { "\($0)/swift" }.first { FileManager.default.isExecutableFile(atPath: $0) }
+  }
+
+  /// Starts to build the mutants in this order, on a thread of its own.
+  package func start(_ mutants: [Mutant]) {
+    Thread.detachNewThread { [self] in
+      for mutant in mutants {
+        let outcome = isInterrupted() ? .interrupted : build(mutant)
+        outcomes.withLock { $0[mutant.id] = outcome }
+      }
+    }
+  }
+
+  /// Waits until a mutant is built. It must be one that was passed to `start`.
+  package func outcome(for id: String) -> Outcome {
+    while true {
+      if let outcome = outcomes.withLock({ $0[id] }) { return outcome }
+      usleep(50_000)
+    }
+  }
+
+  private func build(_ mutant: Mutant) -> Outcome {
+    let suffix = configuration == .debug ? "-debug" : ""
+    let executable = tree.executable(named: WorkTree.name(of: mutant, in: sources) + suffix)
+    let manager = FileManager.default
+    if manager.isExecutableFile(atPath: executable) { return .built(executable: executable, seconds: nil) }
+    let start = ContinuousClock.now
+    let log = "\(tree.folder)/\(mutant.id).log"
+    do {
+      try tree.settle(on: try mutant.planted(in: sources))
+      try manager.createDirectory(atPath: "\(tree.folder)/bin", withIntermediateDirectories: true)
+      // Without FAULTLINE_CI, because it turns warnings into errors, and a mutant may cause warnings.
+      let scratch = "\(tree.folder)/scratch"
+      let child = try ChildProcess(
+        [
+          swift, "build", "-c", configuration.rawValue, "--product", "faultline", "-debug-info-format", "none",
+          "--package-path", tree.tree, "--scratch-path", scratch,
+        ] + configuration.arguments, errors: .output, environment: ["FAULTLINE_CI": nil])
+      let said = child.rest(isInterrupted: isInterrupted)
+      if isInterrupted() {
+        child.signal(SIGINT)
+        _ = child.wait(within: 5)
+        return .interrupted
+      }
+      guard child.wait().status == 0 else {
+        try Data(said.utf8).write(to: URL(fileURLWithPath: log))
+        return .failed("\(mutant.path): does not build; see \(log)\n\(Self.error(in: said))")
+      }
+      let partial = executable + ".partial"
+      try? manager.removeItem(atPath: partial)
+      try manager.copyItem(atPath: "\(scratch)/\(configuration.rawValue)/faultline", toPath: partial)
+      // Executables from earlier versions of the patch are no longer needed.
+      for name in try manager.contentsOfDirectory(atPath: "\(tree.folder)/bin")
+      where name.hasPrefix("\(mutant.id)-") && name.hasSuffix("-debug") == (configuration == .debug) {
+        if "\(tree.folder)/bin/\(name)" != partial { try manager.removeItem(atPath: "\(tree.folder)/bin/\(name)") }
+      }
+      try manager.moveItem(atPath: partial, toPath: executable)
+    } catch {
+      return .failed("\(error)")
+    }
+    return .built(executable: executable, seconds: Double((ContinuousClock.now - start) / .milliseconds(1)) / 1_000)
+  }
+
+  /// The first error of the compiler, or the end of its output if there is none.
+  static func error(in text: String) -> String {
+    let lines = text.split(separator: "\n")
+    return lines.first { $0.contains("error:") }.map(String.init) ?? lines.suffix(5).joined(separator: "\n")
+  }
+}

@@ -1,0 +1,142 @@
+import FaultlinePrimitives
+import Foundation
+
+/// A page that shows which defects were found, by which checks, and after how many seeds.
+package struct Scoreboard: Sendable {
+  package struct Entry: Sendable {
+    package let mutant: Mutant
+    /// One for each scenario that was tried.
+    package let hunts: [Hunt.State]
+    /// Why there are no hunts; nil if there are.
+    package let failure: String?
+
+    package init(mutant: Mutant, hunts: [Hunt.State], failure: String? = nil) {
+      self.mutant = mutant
+      self.hunts = hunts
+      self.failure = failure
+    }
+
+    /// The scenario that finds the defect with the fewest seeds, the check that reports it there most often, and the
+    /// number of seeds; the names are empty if the defect was not found.
+    package var soonest: (scenario: String, checker: String, seeds: Interval) {
+      let best = hunts.filter { !$0.genuine.isEmpty }.min {
+        // Rates are compared by multiplication, so that equal rates are equal in spite of rounding.
+        ($0.seeds * $1.genuine.count, $0.scenario) < ($1.seeds * $0.genuine.count, $1.scenario)
+      }
+      let count = best?.genuine.count ?? 0
+      // If no scenario has found it, the bound is that of the scenario with the most seeds.
+      let seeds = best?.seeds ?? hunts.map(\.seeds).max() ?? 0
+      return (
+        best?.scenario ?? "", Self.checks(best?.genuine ?? []).first?.name ?? "",
+        Interval(detections: count, seeds: seeds, stopped: count >= Hunt.enough)
+      )
+    }
+
+    package var isFound: Bool { hunts.contains { !$0.genuine.isEmpty } }
+
+    /// The checks that report a defect, the most frequent first.
+    fileprivate static func checks(_ detections: [Hunt.Detection]) -> [(name: String, count: Int)] {
+      Dictionary(grouping: detections, by: \.checker).map { (name: $0.key, count: $0.value.count) }
+        .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
+    }
+  }
+
+  package let entries: [Entry]
+  let scenarios: [String]
+  let seeds: Int
+
+  /// - Parameter seeds: the maximum number of seeds per hunt.
+  package init(_ entries: [Entry], scenarios: [String], seeds: Int) {
+    self.entries = entries
+    self.scenarios = scenarios
+    self.seeds = seeds
+  }
+
+  /// “27 of 28 defects found: safety 20 of 20, liveness 7 of 8”.
+  package var sentence: String {
+    func count(_ kind: Mutant.Kind?) -> String {
+      let those = entries.filter { kind == nil || $0.mutant.kind == kind }
+      return "\(those.count { $0.isFound }) of \(those.count)"
+    }
+    let kinds = Mutant.Kind.allCases.filter { kind in entries.contains { $0.mutant.kind == kind } }
+    return "\(count(nil)) defects found: \(kinds.map { "\($0.rawValue) \(count($0))" }.joined(separator: ", "))"
+  }
+
+  package var falseAlarms: [String] {
+    entries.flatMap(\.hunts).flatMap { hunt in hunt.falseAlarms.map { "\(hunt.scenario) seed \($0)" } }
+  }
+
+  package var markdown: String {
+    """
+    # Mutation scoreboard
+
+    **\(sentence).**
+
+        ./faultline-lab mutants --seeds \(seeds)
+
+    Each defect of `Tests/Mutants` is planted in the core alone, built, and hunted in every scenario of `scenarios/hunt` with
+    seeds of its own until \(Hunt.enough) of them have found it, or there were \(HumanFormat.count(UInt64(seeds))). A detection is a broken invariant, a missed
+    expectation, a crash or a run that does not end; what is first in its run counts. Each was tried on the core without
+    the defect, which failed at \(falseAlarms.isEmpty ? "none of these seeds" : falseAlarms.joined(separator: ", ") + "; these do not count").
+
+    \(table)
+
+    Seeds to detection are the mean in the scenario that needs fewest, with its exact 95 % interval: negative binomial where the
+    hunt ended with the tenth detection, Clopper and Pearson's where it ended with the last seed. Where nothing was found in k seeds
+    one detection takes more than k/3 of them, with the same confidence. CPU seconds are those of all scenarios.
+
+    ## By scenario
+
+    Detections in seeds.
+
+    \(matrix)
+
+    """
+  }
+
+  private var table: String {
+    let rows = entries.map { entry -> String in
+      let cpu = entry.hunts.reduce(0) { $0 + $1.cpuSeconds }
+      let (checker, seeds, scenario) = entry.verdict
+      let cells = [
+        entry.mutant.id, entry.mutant.sentence, entry.mutant.kind.rawValue, checker, seeds, scenario,
+        Self.number(cpu),
+      ]
+      return "| \(cells.joined(separator: " | ")) |"
+    }
+    let head = "| | defect | kind | found by | seeds to detection | in | CPU s |\n|---|---|---|---|---|---|---|"
+    return ([head] + rows).joined(separator: "\n")
+  }
+
+  private var matrix: String {
+    let head = "| | \(scenarios.joined(separator: " | ")) |\n|---|\(scenarios.map { _ in "---|" }.joined())"
+    let rows = entries.map { entry -> String in
+      let cells = scenarios.map { scenario in
+        entry.hunts.first { $0.scenario == scenario }.map {
+          "\($0.genuine.count) in \(HumanFormat.count(UInt64($0.seeds)))"
+        }
+          ?? "–"
+      }
+      return "| \(entry.mutant.id) | \(cells.joined(separator: " | ")) |"
+    }
+    return ([head] + rows).joined(separator: "\n")
+  }
+
+  /// With one decimal below 10, and as an integer from there on.
+  static func number(_ number: Double) -> String {
+    number < 9.95 ? String(format: "%.1f", number) : HumanFormat.count(UInt64(number.rounded()))
+  }
+}
+
+extension Scoreboard.Entry {
+  fileprivate var verdict: (checker: String, seeds: String, scenario: String) {
+    if let failure { return (failure, "–", "–") }
+    let (scenario, _, seeds) = soonest
+    guard let mean = seeds.mean, let atMost = seeds.atMost else {
+      return ("**not found**", "> \(Scoreboard.number(seeds.atLeast))", "each")
+    }
+    let checks = Self.checks(hunts.flatMap(\.genuine)).map { "\($0.name) \($0.count)" }
+    let range = "\(Scoreboard.number(seeds.atLeast))–\(Scoreboard.number(atMost))"
+    return (checks.joined(separator: ", "), "\(Scoreboard.number(mean)) (\(range))", scenario)
+  }
+}

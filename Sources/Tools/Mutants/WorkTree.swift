@@ -1,0 +1,90 @@
+import FaultlinePrimitives
+import Foundation
+
+/// A copy of the package, into which one defect at a time is introduced. Each build reuses what the previous one
+/// compiled, except for the changed files.
+package struct WorkTree: Sendable {
+  /// The folder of the package itself, which is never changed.
+  package let home: String
+  /// The folder for everything that belongs to mutants.
+  package let folder: String
+
+  /// - Parameter home: a folder with `Package.swift` and `Sources`.
+  package init(home: String) {
+    self.home = home
+    folder = "\(home)/.build/mutants"
+  }
+
+  package var tree: String { "\(folder)/tree" }
+
+  /// The package's sources by path.
+  package func sources() throws -> [String: String] {
+    var sources: [String: String] = [:]
+    let below = try FileManager.default.subpathsOfDirectory(atPath: "\(home)/Sources").map { "Sources/\($0)" }
+    for path in ["Package.swift", "Package.resolved"] + below {
+      var isFolder: ObjCBool = false
+      guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isFolder), !isFolder.boolValue
+      else { continue }
+      sources[path] = try String(contentsOfFile: "\(home)/\(path)", encoding: .utf8)
+    }
+    return sources
+  }
+
+  /// Makes the copy consist of exactly these files. Unchanged files are not written, so that they are not compiled
+  /// again.
+  package func settle(on files: [String: String]) throws {
+    let manager = FileManager.default
+    try manager.createDirectory(atPath: tree, withIntermediateDirectories: true)
+    // The manifest refers to the folder of the tests, which must therefore exist. A build of the program reads no
+    // tests.
+    if (try? manager.destinationOfSymbolicLink(atPath: "\(tree)/Tests")) == nil {
+      try manager.createSymbolicLink(atPath: "\(tree)/Tests", withDestinationPath: "\(home)/Tests")
+    }
+    for path in (try? manager.subpathsOfDirectory(atPath: "\(tree)/Sources")) ?? []
+    where files["Sources/\(path)"] == nil {
+      var isFolder: ObjCBool = false
+      _ = manager.fileExists(atPath: "\(tree)/Sources/\(path)", isDirectory: &isFolder)
+      if !isFolder.boolValue { try manager.removeItem(atPath: "\(tree)/Sources/\(path)") }
+    }
+    for (path, text) in files.sorted(by: { $0.key < $1.key }) {
+      let place = "\(tree)/\(path)"
+      if (try? String(contentsOfFile: place, encoding: .utf8)) == text { continue }
+      try manager.createDirectory(
+        atPath: (place as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
+      try Data(text.utf8).write(to: URL(fileURLWithPath: place))
+    }
+  }
+
+  // MARK: Names
+
+  /// The folders that cannot affect the verdict of a check.
+  private static let indifferent = [
+    "Live", "Library", "Tools", "Experiments/Reports", "Experiments/Pages", "Experiments/Results",
+  ]
+
+  /// The name of a mutant's executable. It identifies the patch and the sources to which the patch is applied.
+  package static func name(of mutant: Mutant, in sources: [String: String]) -> String {
+    // The command line itself detects nondeterminism, so in this case all sources count.
+    let comparesItself = mutant.kind == .nondeterminism
+    var digest = Digest()
+    digest.fold(bytes: Array(mutant.text.utf8))
+    for (path, text) in sources.sorted(by: { $0.key < $1.key })
+    where path.hasSuffix(".swift") && (comparesItself || !indifferent.contains { path.hasPrefix("Sources/\($0)/") })
+    {
+      digest.fold(bytes: Array(path.utf8))
+      digest.fold(bytes: Array(text.utf8))
+    }
+    return "\(mutant.id)-\(digest.hexadecimal.prefix(12))"
+  }
+
+  /// Copies the program without a defect, because its original file may be rebuilt in the meantime.
+  package func keepCore(_ program: String) throws -> String {
+    let place = executable(named: "core")
+    try FileManager.default.createDirectory(atPath: "\(folder)/bin", withIntermediateDirectories: true)
+    try? FileManager.default.removeItem(atPath: place)
+    try FileManager.default.copyItem(atPath: program, toPath: place)
+    return place
+  }
+
+  package func executable(named name: String) -> String { "\(folder)/bin/\(name)" }
+}

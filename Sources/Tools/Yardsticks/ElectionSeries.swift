@@ -1,0 +1,55 @@
+import FaultlineExperiments
+import FaultlinePrimitives
+import FaultlineRaftKVProgram
+import FaultlineScenarios
+
+/// The elections of one scenario, one for each seed.
+package struct ElectionSeries: Sendable {
+  /// The durations of the decided elections in nanoseconds, ascending.
+  package let durations: [Double]
+  /// The number of elections that were not decided within the scenario's duration.
+  package let censored: Int
+  /// The number of decided elections whose first vote was split.
+  package let splitVotes: Int
+  /// The number of terms of each decided election, in the order of the seeds.
+  package let terms: [UInt32]
+  /// The seeds of runs in which an invariant was violated.
+  package var violated: [UInt64]
+
+  package var count: Int { durations.count + censored }
+
+  /// What is stored for each election. It is small because there may be millions of them.
+  private struct Kept {
+    /// -1 if the election was not decided.
+    let nanoseconds: Int64
+    let terms: UInt32
+    let isSplit: Bool
+    let isViolated: Bool
+
+    init(_ outcome: ElectionTrial.Outcome) {
+      nanoseconds = outcome.election?.duration.count ?? -1
+      terms = UInt32(clamping: outcome.election?.terms ?? 0)
+      isSplit = outcome.election?.isSplit ?? false
+      isViolated = outcome.violation != nil
+    }
+  }
+
+  /// Runs the scenario with each seed, on up to `jobs` threads. Returns nil if it was stopped, or if the scenario's
+  /// program is not `raft-kv`.
+  ///
+  /// - Parameter finished: called with the number of elections that were just completed; returns false to stop.
+  package init?(
+    _ scenario: Scenario, seeds: ClosedRange<UInt64>, jobs: Int, finished: @Sendable @escaping (Int) -> Bool
+  ) {
+    guard let trial = ElectionTrial(scenario),
+      let all = concurrently(
+        seeds: seeds, jobs: jobs, slice: 256, finished: finished, { Kept(trial.run(seed: $0)) })
+    else { return nil }
+    let decided = all.filter { $0.nanoseconds >= 0 }
+    durations = decided.map { Double($0.nanoseconds) }.sorted()
+    terms = decided.map(\.terms)
+    splitVotes = decided.count { $0.isSplit }
+    censored = all.count - decided.count
+    violated = all.indices.filter { all[$0].isViolated }.map { seeds.lowerBound + UInt64($0) }
+  }
+}

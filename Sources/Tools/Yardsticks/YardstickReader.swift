@@ -1,0 +1,258 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+
+/// Parses yardsticks, and the scenarios that they name.
+package enum YardstickReader {
+  private static let top = [
+    "yardstick", "name", "title", "source", "notes", "scenario", "elections", "runs", "gate", "cases", "order",
+  ]
+  private static let caseKeys = ["name", "scenario", "set", "published", "gate", "holds"]
+  private static let publishedKeys = ["mean", "quantiles", "split_vote", "of"]
+
+  /// Reads a yardstick. The file may also be a scenario; then its share of split first votes is compared with the
+  /// formula.
+  ///
+  /// - Parameter settings: replace values of every scenario, and take precedence over the settings in the file.
+  /// - Throws: the first problem with the file, or with a scenario that it names.
+  package static func read(
+    path: String, settings: [(key: String, value: String)] = []
+  ) throws(ScenarioError) -> Yardstick {
+    let text = try SourceText.read(path: path)
+    guard let tree = try YAMLTree.read(text: text, file: path) else {
+      throw ScenarioError(
+        at: Place(file: path), "the file is empty; expected a yardstick, which begins with 'yardstick: 1'")
+    }
+    if case .map(let entries) = tree.content, entries.contains(where: { $0.key == "faultline" }) {
+      return try ofScenario(ScenarioReader.read(path: path, settings: settings), path, settings)
+    }
+    let fields = try FieldReader(tree, name: "", keys: top, whole: "the yardstick")
+    _ = try fields.required("yardstick").integer(in: 1...1)
+    let shared =
+      try fields.optional("gate").map { field throws(ScenarioError) in try Yardstick.Gate.keys.read(field) }
+      ?? .init()
+    var cases: [Yardstick.Case] = []
+    let home = folder(of: path)
+    for element in try fields.required("cases").list("a list of cases") {
+      let next = try read(element, of: fields, in: home, shared, settings)
+      guard !cases.contains(where: { $0.name == next.name }) else {
+        throw ScenarioError(at: element.value.place, "cases: \(quoted(next.name)) is there twice; expected it once")
+      }
+      cases.append(next)
+    }
+    guard !cases.isEmpty else { throw try fields.required("cases").mismatch(expected: "at least one case") }
+    let name = try fields.required("name")
+    guard ScenarioReader.isName(try name.text("a name"), limit: 64) else {
+      throw name.mismatch(expected: "a name of a to z, 0 to 9 and '-'")
+    }
+    let trials = try trials(fields)
+    let orders = try orders(fields.optional("order"), cases)
+    try refuseOpenCases(cases, trials, orders, fields)
+    return Yardstick(
+      name: try name.text("a name"), title: try fields.required("title").text("a title"),
+      source: try fields.required("source").text("where it was published"),
+      notes: try fields.optional("notes")?.text("a text") ?? "", trials: trials, cases: cases, orders: orders)
+  }
+
+  private static func ofScenario(
+    _ scenario: Scenario, _ path: String, _ settings: [(key: String, value: String)]
+  ) throws(ScenarioError) -> Yardstick {
+    guard scenario.cluster.raft != nil else {
+      throw ScenarioError(
+        at: Place(file: path),
+        "the scenario is of the program '\(scenario.cluster.program.name)'; expected 'raft-kv', or a yardstick")
+    }
+    var only = Yardstick.Case(name: scenario.name, path: path, settings: settings, scenario: scenario)
+    only.gate = Yardstick.Gate(splitVote: .closedForm)
+    return Yardstick(
+      name: scenario.name, title: scenario.name, source: "Ongaro's formula for split votes", notes: "",
+      trials: .elections(100_000), cases: [only], orders: [])
+  }
+
+  private static func folder(of path: String) -> String {
+    path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
+  }
+
+  private static func trials(_ fields: FieldReader) throws(ScenarioError) -> Yardstick.Trials {
+    let (key, field) = try fields.exactlyOne(of: ["elections", "runs"])
+    let count = Int(try field.integer(in: 1...UInt64(Yardstick.mostTrials)))
+    return key == "elections" ? .elections(count) : .runs(count)
+  }
+
+  // MARK: Cases
+
+  private static func read(
+    _ field: Field, of yardstick: FieldReader, in home: String, _ shared: Yardstick.Gate,
+    _ extra: [(key: String, value: String)]
+  ) throws(ScenarioError) -> Yardstick.Case {
+    let fields = try FieldReader(field.value, name: "cases", keys: caseKeys)
+    let label = try fields.required("name")
+    let name = try label.text("a name")
+    guard !name.isEmpty, !name.contains("|") else { throw label.mismatch(expected: "a name without '|'") }
+    guard let file = fields.optional("scenario") ?? yardstick.optional("scenario") else {
+      throw ScenarioError(
+        at: field.value.place, "cases: \(quoted(name)) has no scenario; expected one here or for all cases")
+    }
+    let named = try file.text("the path of a scenario")
+    let path = named.hasPrefix("/") ? named : home + named
+    var settings: [(key: String, value: String)] = []
+    if let set = fields.optional("set") {
+      guard case .map(let entries) = set.value.content else {
+        throw set.mismatch(expected: "settings, such as {cluster.nodes: 7}")
+      }
+      settings = entries.map { ($0.key, Spelling.flow($0.value)) }
+    }
+    // What is wrong with the file's own settings is reported in the file, and not at `--set`.
+    var scenario: Scenario
+    do {
+      scenario = try ScenarioReader.read(path: path, settings: settings)
+    } catch  where error.file == "--set" {
+      throw ScenarioError(
+        at: (fields.optional("set") ?? field).value.place, "cases: \(quoted(name)): \(error.message)")
+    }
+    if !extra.isEmpty { scenario = try ScenarioReader.read(path: path, settings: settings + extra) }
+    guard scenario.cluster.raft != nil else {
+      throw ScenarioError(
+        at: field.value.place,
+        "cases: \(quoted(name)): \(path) is of the program '\(scenario.cluster.program.name)'; expected 'raft-kv'")
+    }
+    var read = Yardstick.Case(
+      name: name, path: normal(path), settings: settings + extra, scenario: scenario)
+    read.published = try fields.optional("published").map(published) ?? .init()
+    read.gate =
+      try fields.optional("gate").map { field throws(ScenarioError) in try Yardstick.Gate.keys.read(field) }
+      ?? shared
+    if let holds = fields.optional("holds") {
+      let word = try holds.word(of: ["true", "false", "reported"])
+      read.holds = word == "reported" ? nil : word == "true"
+      read.isReportedOnly = word == "reported"
+    }
+    try refuseGatesWithoutFigures(read, field)
+    return read
+  }
+
+  /// Rejects a gate for which the case has no published figure, because nothing could fail it.
+  private static func refuseGatesWithoutFigures(_ read: Yardstick.Case, _ field: Field) throws(ScenarioError) {
+    let (gate, published) = (read.gate, read.published)
+    let missing: String? =
+      if gate.distance != nil, published.quantiles.isEmpty {
+        "'ks' needs quantiles"
+      } else if gate.mean != nil, published.mean == nil {
+        "'mean' needs a mean"
+      } else if gate.median != nil, published.median == nil {
+        "'median' needs the quantile of 50%"
+      } else if gate.splitVote == .published, published.splitVote == nil || published.count == nil {
+        "'split_vote: published' needs a share and 'of' how many"
+      } else {
+        nil
+      }
+    if let missing {
+      throw ScenarioError(at: field.value.place, "cases: \(quoted(read.name)): the gate \(missing)")
+    }
+  }
+
+  private static func published(_ field: Field) throws(ScenarioError) -> Yardstick.Published {
+    let fields = try FieldReader(field.value, name: field.name, keys: publishedKeys)
+    var published = Yardstick.Published()
+    published.mean = try fields.optional("mean")?.positiveDuration()
+    if let share = fields.optional("split_vote") {
+      published.splitVote = try share.percentage()
+      let places = try share.text("a share").drop { $0 != "." }.count { $0.isNumber }
+      published.digit = (0..<places).reduce(0.01) { digit, _ in digit / 10 }
+    }
+    published.count = try fields.optional("of")?.integer(in: 1...1_000_000_000)
+    guard let quantiles = fields.optional("quantiles") else { return published }
+    guard case .map(let entries) = quantiles.value.content else {
+      throw quantiles.mismatch(expected: "lengths of time by share, such as {50%: 120ms}")
+    }
+    for entry in entries {
+      let value = Field(name: quantiles.name, keyPlace: entry.place, value: entry.value)
+      guard let share = try? Units.percentage(entry.key) else {
+        throw ScenarioError(
+          at: entry.place, "\(quantiles.name): found \(quoted(entry.key)); expected a share such as 50%")
+      }
+      let next = Yardstick.Quantile(share: share, value: try value.positiveDuration())
+      if let last = published.quantiles.last, last.share.double >= share.double || last.value > next.value {
+        throw ScenarioError(
+          at: entry.place, "\(quantiles.name): \(quoted(entry.key)) is not above the one before it")
+      }
+      published.quantiles.append(next)
+    }
+    return published
+  }
+
+  /// Rejects cases without any check, which would always pass, and checks that do not apply to this kind of trials.
+  private static func refuseOpenCases(
+    _ cases: [Yardstick.Case], _ trials: Yardstick.Trials, _ orders: [Yardstick.Order], _ fields: FieldReader
+  ) throws(ScenarioError) {
+    let field = try fields.required("cases")
+    let elements = try field.list("a list of cases")
+    for (place, each) in cases.enumerated() {
+      func refuse(_ words: String) -> ScenarioError {
+        ScenarioError(at: elements[place].value.place, "cases: \(quoted(each.name)) \(words)")
+      }
+      switch trials {
+      case .runs:
+        guard each.gate == .init(), each.published == .init() else {
+          throw refuse("is of whole runs, which have no 'gate' and nothing 'published'; expected 'holds' alone")
+        }
+        guard each.holds != nil || each.isReportedOnly else {
+          throw refuse("has no 'holds'; expected true, false or reported")
+        }
+      case .elections:
+        guard each.holds == nil, !each.isReportedOnly else {
+          throw refuse("is of elections, of which nothing 'holds'; expected a gate")
+        }
+        guard each.gate != .init() || orders.contains(where: { $0.cases.contains(place) }) else {
+          throw refuse("has no gate and no place in an order; expected one of the two")
+        }
+      }
+    }
+    if case .runs = trials, let order = fields.optional("order") {
+      throw ScenarioError(at: order.keyPlace, "order: whole runs have no times; expected 'elections'")
+    }
+  }
+
+  private static func orders(_ field: Field?, _ cases: [Yardstick.Case]) throws(ScenarioError) -> [Yardstick.Order]
+  {
+    var orders: [Yardstick.Order] = []
+    for element in try field?.list("a list of orders") ?? [] {
+      let fields = try FieldReader(element.value, name: "order", keys: ["cases", "factor"])
+      var places: [Int] = []
+      for name in try fields.required("cases").list("the names of cases, the fastest first") {
+        let text = try name.text("the name of a case")
+        guard let place = cases.firstIndex(where: { $0.name == text }) else {
+          throw name.mismatch(expected: "the name of a case" + suggestion(for: text, among: cases.map(\.name)))
+        }
+        guard !places.contains(place) else {
+          throw ScenarioError(at: name.value.place, "order.cases: \(quoted(text)) is there twice; expected it once")
+        }
+        places.append(place)
+      }
+      guard places.count > 1 else { throw try fields.required("cases").mismatch(expected: "at least two cases") }
+      orders.append(
+        Yardstick.Order(cases: places, factor: try fields.optional("factor")?.integer(in: 1...1_000_000) ?? 1))
+    }
+    return orders
+  }
+
+  // MARK: Texts
+
+  /// Returns a path for display, without `.`, and with `..` resolved if a folder name precedes it.
+  private static func normal(_ path: String) -> String {
+    var parts: [Substring] = []
+    for part in path.split(separator: "/", omittingEmptySubsequences: false) where part != "." {
+      if part == "..", let last = parts.last, last != "..", !last.isEmpty {
+        parts.removeLast()
+      } else {
+        parts.append(part)
+      }
+    }
+    return parts.joined(separator: "/")
+  }
+}
+
+extension Yardstick.Published {
+  package var median: Nanoseconds? { quantiles.first { $0.share == Ratio(1, 2) }?.value }
+}

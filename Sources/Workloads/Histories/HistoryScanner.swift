@@ -1,0 +1,214 @@
+import FaultlineNode
+import FaultlinePrimitives
+
+/// An error in a history file: its position, what was found, and what was expected.
+package struct HistoryError: Error, Hashable, Sendable, CustomStringConvertible {
+  package let file: String
+  package let line: Int
+  package let column: Int
+  package let message: String
+
+  package var description: String { "\(file):\(line):\(column): \(message)" }
+}
+
+/// The bytes of a history and the current position. Both formats use it. Invalid bytes cause errors and never traps.
+struct HistoryScanner {
+  let file: String
+  let bytes: UnsafeBufferPointer<UInt8>
+  /// Whether values are JSON, and not EDN.
+  let isJSON: Bool
+  var position = 0
+  /// The line number at `place`, up to which newlines have been counted.
+  private var line = (number: 1, place: 0)
+
+  /// Skips a byte order mark.
+  init(file: String, bytes: UnsafeBufferPointer<UInt8>, isJSON: Bool = false) {
+    (self.file, self.isJSON) = (file, isJSON)
+    self.bytes = bytes
+    if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { position = 3 }
+  }
+
+  /// - Precondition: `place` is not smaller than in any earlier call.
+  mutating func line(at place: Int) -> Int {
+    while line.place < place {
+      if bytes[line.place] == UInt8(ascii: "\n") { line.number += 1 }
+      line.place += 1
+    }
+    return line.number
+  }
+
+  /// The maximum nesting depth. Real histories do not reach it; it limits the recursion.
+  static let deepest = 32
+
+  var isAtEnd: Bool { position >= bytes.count }
+
+  var byte: UInt8? { position < bytes.count ? bytes[position] : nil }
+
+  func error(_ message: String, at place: Int? = nil) -> HistoryError {
+    let end = min(place ?? position, bytes.count)
+    var line = 1
+    var start = 0
+    for index in 0..<end where bytes[index] == UInt8(ascii: "\n") {
+      line += 1
+      start = index + 1
+    }
+    return HistoryError(file: file, line: line, column: end - start + 1, message: message)
+  }
+
+  /// Describes the next byte for error messages.
+  var found: String {
+    guard let byte else { return "the end of the file" }
+    switch byte {
+    case UInt8(ascii: "\n"), UInt8(ascii: "\r"): return "the end of the line"
+    case 0x20..<0x7F: return "'\(Character(UnicodeScalar(byte)))'"
+    default: return "the byte 0x\(String(byte, radix: 16))"
+    }
+  }
+
+  mutating func take(_ expected: UInt8) throws(HistoryError) {
+    guard byte == expected else { throw error("found \(found); expected '\(Character(UnicodeScalar(expected)))'") }
+    position += 1
+  }
+
+  /// Consumes the next string if it is one of `words`, and returns its index. This compares bytes and creates no
+  /// `String`, because most of a history consists of the same few words.
+  mutating func take(among words: [StaticString]) -> Int? {
+    guard byte == UInt8(ascii: "\"") else { return nil }
+    let start = position + 1
+    for (number, word) in words.enumerated() {
+      let end = start + word.utf8CodeUnitCount
+      guard end < bytes.count, bytes[end] == UInt8(ascii: "\"") else { continue }
+      var place = start
+      while place < end, bytes[place] == word.utf8Start[place - start] { place += 1 }
+      guard place == end else { continue }
+      position = end + 1
+      return number
+    }
+    return nil
+  }
+
+  mutating func skip(while isSkipped: (UInt8) -> Bool) {
+    while position < bytes.count, isSkipped(bytes[position]) { position += 1 }
+  }
+
+  /// Consumes bytes up to the first one that fails `isPart`, and returns their range.
+  mutating func word(_ isPart: (UInt8) -> Bool) -> Range<Int> {
+    let start = position
+    skip(while: isPart)
+    return start..<position
+  }
+
+  func text(_ range: Range<Int>) throws(HistoryError) -> String {
+    guard let text = String(validating: bytes[range], as: UTF8.self) else {
+      throw error("found bytes that are not UTF-8; expected text", at: range.lowerBound)
+    }
+    return text
+  }
+
+  /// Reads a string in double quotes, with the escapes that JSON and EDN share.
+  mutating func string() throws(HistoryError) -> String {
+    let start = position
+    try take(UInt8(ascii: "\""))
+    let plain = word { $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") && $0 >= 0x20 }
+    if byte == UInt8(ascii: "\"") {
+      position += 1
+      return try text(plain)
+    }
+    var scalars = [UInt8](bytes[plain])
+    while let next = byte, next != UInt8(ascii: "\"") {
+      guard next >= 0x20 else { throw error("found \(found) within a string; expected '\"'") }
+      position += 1
+      guard next == UInt8(ascii: "\\") else {
+        scalars.append(next)
+        continue
+      }
+      scalars += Array(String(try escape()).utf8)
+    }
+    guard !isAtEnd else { throw error("this string does not end; expected '\"'", at: start) }
+    position += 1
+    guard let text = String(validating: scalars, as: UTF8.self) else {
+      throw error("found bytes that are not UTF-8; expected text", at: start)
+    }
+    return text
+  }
+
+  private mutating func escape() throws(HistoryError) -> Character {
+    let start = position - 1
+    guard let byte else { throw error("this string does not end; expected '\"'", at: start) }
+    position += 1
+    switch byte {
+    case UInt8(ascii: "n"): return "\n"
+    case UInt8(ascii: "t"): return "\t"
+    case UInt8(ascii: "r"): return "\r"
+    case UInt8(ascii: "b"): return "\u{8}"
+    case UInt8(ascii: "f"): return "\u{c}"
+    case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): return Character(UnicodeScalar(byte))
+    case UInt8(ascii: "u"):
+      let high = try hexadecimal(start)
+      var scalar = high
+      if (0xD800..<0xDC00).contains(high), position + 1 < bytes.count, bytes[position] == UInt8(ascii: "\\"),
+        bytes[position + 1] == UInt8(ascii: "u")
+      {
+        position += 2
+        let low = try hexadecimal(start)
+        guard (0xDC00..<0xE000).contains(low) else {
+          throw error("found half of a surrogate pair; expected a character", at: start)
+        }
+        scalar = 0x10000 + (high - 0xD800) << 10 + (low - 0xDC00)
+      }
+      guard let character = UnicodeScalar(scalar) else {
+        throw error("found half of a surrogate pair; expected a character", at: start)
+      }
+      return Character(character)
+    default:
+      throw error("found an unknown escape; expected one of \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\u", at: start)
+    }
+  }
+
+  private mutating func hexadecimal(_ start: Int) throws(HistoryError) -> UInt32 {
+    var value: UInt32 = 0
+    for _ in 0..<4 {
+      guard let byte, let digit = Character(UnicodeScalar(byte)).hexDigitValue else {
+        throw error("found an unfinished \\u; expected four hexadecimal digits", at: start)
+      }
+      value = value << 4 | UInt32(digit)
+      position += 1
+    }
+    return value
+  }
+
+  /// Reads a number. Whole numbers become integers, including those written as `1.0`; all others keep their digits.
+  mutating func number() throws(HistoryError) -> Value {
+    let range = word {
+      (48...57).contains($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "+") || $0 == UInt8(ascii: ".")
+        || $0 == UInt8(ascii: "e") || $0 == UInt8(ascii: "E") || $0 == UInt8(ascii: "N") || $0 == UInt8(ascii: "M")
+    }
+    var value: Int64 = 0
+    var index = range.lowerBound
+    let isNegative = index < range.upperBound && bytes[index] == UInt8(ascii: "-")
+    if isNegative { index += 1 }
+    let isWhole =
+      index < range.upperBound
+      && (index..<range.upperBound).allSatisfy { (48...57).contains(bytes[$0]) }
+    guard isWhole else {
+      let text = try text(range)
+      if text.hasSuffix("N"), let integer = Int64(text.dropLast()) { return .integer(integer) }
+      guard let double = Double(text.hasSuffix("M") ? text.dropLast() : text[...]) else {
+        throw error("found '\(text)'; expected a number", at: range.lowerBound)
+      }
+      // Up to 2⁵³, a `Double` represents every whole number exactly.
+      if double.magnitude <= 0x1p53, let integer = Int64(exactly: double) { return .integer(integer) }
+      return .number(text)
+    }
+    while index < range.upperBound {
+      let (shifted, first) = value.multipliedReportingOverflow(by: 10)
+      let digit = Int64(bytes[index] - 48)
+      let (sum, second) =
+        isNegative ? shifted.subtractingReportingOverflow(digit) : shifted.addingReportingOverflow(digit)
+      guard !first, !second else { return .number(try text(range)) }
+      value = sum
+      index += 1
+    }
+    return .integer(value)
+  }
+}

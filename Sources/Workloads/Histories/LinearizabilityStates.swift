@@ -1,0 +1,234 @@
+import FaultlineNode
+import FaultlinePrimitives
+
+/// Numbers the states of one object, so that equal states have equal numbers. The search compares and stores only these
+/// numbers.
+///
+/// A state is identified by its kind, its length and two 64-bit hashes. For concatenation and insertion, these can be
+/// computed without the content, so a list of a million appended elements is never built. Two states that differ but
+/// have the same hashes would be treated as one. With 128 bits, this is practically impossible.
+struct LinearizabilityStates {
+  private enum Kind: UInt8 { case absent, value, text, list, set, undefined }
+
+  private struct Identity: Hashable {
+    var kind: Kind
+    var first: UInt64 = 0
+    var second: UInt64 = 0
+    /// The number of bytes of a text, or of elements of a list or a set.
+    var count = 0
+  }
+
+  private struct Pair: Hashable {
+    let state: Int32
+    let other: Int32
+  }
+
+  // The dictionaries are never iterated: the order would not be deterministic.
+  private var numbers: [Identity: Int32] = [:]
+  private var identities: [Identity] = []
+  private var steps: [Pair: Int32] = [:]
+  private var known: [Int32: Int32] = [:]
+  /// For each state, the number of a datum with this content; 0 if there is none.
+  private var contents: [Int32] = []
+  private var prefixes: [Pair: Bool] = [:]
+  /// For each datum, the hashes of its prefixes whose lengths are multiples of `spacing`.
+  private var beginnings: [Int32: [Hashes]] = [:]
+
+  /// Whether an append adds an element to a list. Otherwise it extends a text.
+  var appendsElements = false
+
+  /// The state of an object that does not exist.
+  static let absent: Int32 = 0
+
+  /// Stands for every state that no operation observes before the next write.
+  static let lost: Int32 = -1
+
+  init() { _ = number(Identity(kind: .absent)) }
+
+  /// The state in which the object has this value.
+  mutating func state(of datum: Int32, _ history: History) -> Int32 {
+    guard datum != 0 else { return Self.absent }
+    if let known = known[datum] { return known }
+    let state = number(Self.identity(history.data[Int(datum)]))
+    known[datum] = state
+    contents[Int(state)] = datum
+    return state
+  }
+
+  /// The empty set, which is the initial state of a set.
+  mutating func emptySet() -> Int32 { number(Self.identity(.set([]))) }
+
+  /// The state after an append: the text with another one at its end, or the list with one more element.
+  mutating func appending(_ datum: Int32, to state: Int32, _ history: History) -> Int32 {
+    let addsElement = appendsElements
+    return step(state, datum) { left in
+      let piece = history.data[Int(datum)]
+      let right = Self.identity(addsElement ? .list([piece]) : piece)
+      guard left.kind != .absent else { return right }
+      guard left.kind == right.kind, left.kind == .text || left.kind == .list else {
+        // Appends to other values are rejected when a history is read.
+        var digest = Digest()
+        digest.fold(left.first, left.second)
+        digest.fold(right.first, right.second)
+        return Identity(kind: .undefined, first: digest.words.high, second: digest.words.low)
+      }
+      return Identity(
+        kind: left.kind, first: left.first &* Self.power(Self.base.first, right.count) &+ right.first,
+        second: left.second &* Self.power(Self.base.second, right.count) &+ right.second,
+        count: left.count + right.count)
+    }
+  }
+
+  /// The state after an addition: the set with one more element.
+  mutating func adding(_ datum: Int32, to state: Int32, _ history: History) -> Int32 {
+    // A second addition of the same element is rejected when a history is read.
+    step(state, datum) { left in
+      let element = Self.letter(history.data[Int(datum)])
+      return Identity(
+        kind: .set, first: left.first &+ element.first, second: left.second &+ element.second, count: left.count + 1
+      )
+    }
+  }
+
+  private mutating func step(_ state: Int32, _ datum: Int32, _ make: (Identity) -> Identity) -> Int32 {
+    let step = Pair(state: state, other: datum)
+    if let next = steps[step] { return next }
+    let next = number(make(identities[Int(state)]))
+    steps[step] = next
+    return next
+  }
+
+  private mutating func number(_ identity: Identity) -> Int32 {
+    if let number = numbers[identity] { return number }
+    let number = Int32(identities.count)
+    identities.append(identity)
+    contents.append(0)
+    numbers[identity] = number
+    return number
+  }
+
+  // MARK: Prefixes
+
+  /// Whether appends can lead from `state` to `whole`, which is a state that some operation names. Also true if this is
+  /// not known.
+  mutating func isPrefix(_ state: Int32, of whole: Int32, _ history: History) -> Bool {
+    let (left, right) = (identities[Int(state)], identities[Int(whole)])
+    if state == whole { return true }
+    guard right.kind != .absent else { return false }
+    guard left.kind != .absent, left.kind != .undefined, right.kind != .undefined else { return true }
+    guard left.kind == right.kind, left.kind == .text || left.kind == .list, left.count < right.count else {
+      return false
+    }
+    let datum = contents[Int(whole)]
+    guard datum != 0 else { return true }
+    let pair = Pair(state: state, other: whole)
+    if let known = prefixes[pair] { return known }
+    let isPrefix = beginning(of: datum, left.count, history) == Hashes(first: left.first, second: left.second)
+    prefixes[pair] = isPrefix
+    return isPrefix
+  }
+
+  private static let spacing = 64
+
+  /// The hashes of the first `count` bytes of a text, or elements of a list.
+  private mutating func beginning(of datum: Int32, _ count: Int, _ history: History) -> Hashes {
+    let content = history.data[Int(datum)]
+    var known = beginnings[datum] ?? []
+    if known.isEmpty {
+      var hashes = Hashes()
+      known.append(hashes)
+      Self.extend(&hashes, by: content, from: 0) { if $0 % Self.spacing == 0 { known.append($1) } }
+      beginnings[datum] = known
+    }
+    var hashes = known[count / Self.spacing]
+    Self.extend(&hashes, by: content, from: count / Self.spacing * Self.spacing, to: count)
+    return hashes
+  }
+
+  // MARK: Identities
+
+  private struct Hashes: Hashable {
+    var first: UInt64 = 0
+    var second: UInt64 = 0
+
+    mutating func append(_ letter: Hashes) {
+      first = first &* LinearizabilityStates.base.first &+ letter.first
+      second = second &* LinearizabilityStates.base.second &+ letter.second
+    }
+  }
+
+  // Odd, so that no power of them is zero.
+  private static let base = Hashes(first: MixingConstant.a | 1, second: MixingConstant.d | 1)
+
+  /// Adds the bytes of a text or the elements of a list from index `start` up to `end` (exclusive) to the hashes. Calls
+  /// `told` after each one with the count and the hashes so far.
+  private static func extend(
+    _ hashes: inout Hashes, by content: Value, from start: Int, to end: Int = Int(Int32.max),
+    _ told: (Int, Hashes) -> Void = { _, _ in }
+  ) {
+    var count = start
+    switch content {
+    case .text(let text):
+      for byte in text.utf8.dropFirst(start).prefix(end - start) {
+        let letter = avalanche(UInt64(byte) &+ 1)
+        hashes.append(Hashes(first: letter, second: letter))
+        count += 1
+        told(count, hashes)
+      }
+    case .list(let elements):
+      for element in elements.dropFirst(start).prefix(end - start) {
+        hashes.append(letter(element))
+        count += 1
+        told(count, hashes)
+      }
+    default: break
+    }
+  }
+
+  /// The hashes of one element, which can be any value.
+  private static func letter(_ datum: Value) -> Hashes {
+    let identity = identity(datum)
+    var digest = Digest()
+    digest.fold(UInt64(identity.kind.rawValue), UInt64(identity.count))
+    digest.fold(identity.first, identity.second)
+    return Hashes(first: digest.words.high, second: digest.words.low)
+  }
+
+  private static func identity(_ datum: Value) -> Identity {
+    var digest = Digest()
+    switch datum {
+    case .null: return Identity(kind: .absent)
+    case .text(let text): return sequence(datum, .text, text.utf8.count)
+    case .list(let elements): return sequence(datum, .list, elements.count)
+    case .set(let elements):
+      var sum = Identity(kind: .set, count: elements.count)
+      for element in elements {
+        let letter = letter(element)
+        sum.first &+= letter.first
+        sum.second &+= letter.second
+      }
+      return sum
+    case .map: return identity(.set(datum.members.map { .list([.text($0.key), $0.value]) }))
+    case .number(let digits): digest.fold(bytes: Array(digits.utf8))
+    case .truth(let truth): digest.fold(1, truth ? 1 : 0)
+    case .integer(let integer): digest.fold(2, UInt64(bitPattern: integer))
+    }
+    return Identity(kind: .value, first: digest.words.high, second: digest.words.low)
+  }
+
+  private static func sequence(_ datum: Value, _ kind: Kind, _ count: Int) -> Identity {
+    var hashes = Hashes()
+    extend(&hashes, by: datum, from: 0)
+    return Identity(kind: kind, first: hashes.first, second: hashes.second, count: count)
+  }
+
+  private static func power(_ base: UInt64, _ exponent: Int) -> UInt64 {
+    var (result, square, left): (UInt64, UInt64, Int) = (1, base, exponent)
+    while left > 0 {
+      if left & 1 == 1 { result = result &* square }
+      square = square &* square
+      left >>= 1
+    }
+    return result
+  }
+}

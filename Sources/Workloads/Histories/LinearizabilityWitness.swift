@@ -1,0 +1,71 @@
+/// Finds a linearization without a search, if all operations went through one replicated log. Each answer then has the
+/// log index that it reflects, and operations take effect in the order of the log.
+///
+/// If an answer needs a state that is not there, operations of unknown outcome that create it are inserted. Each step
+/// is checked as in the search, so the order is a proof. If no order is found, the history may still have one.
+struct LinearizabilityWitness {
+  private var search: LinearizabilitySearch
+  private var state: Int32
+  /// Operations of unknown outcome that are not in the order yet.
+  private var unused: [Int]
+  private var isOrdered: [Bool]
+  /// The latest call of all operations in the order. An operation that ended before it cannot follow.
+  private var latestCall = Int64.min
+
+  /// The maximum number of operations of unknown outcome that are inserted in a row.
+  private static let longestBridge = 3
+
+  init(_ search: LinearizabilitySearch) {
+    self.search = search
+    state = search.start
+    unused = search.items.indices.filter { Self.operation($0, search).outcome == .unknown }
+    isOrdered = [Bool](repeating: false, count: search.items.count)
+  }
+
+  mutating func isFound() -> Bool {
+    let known = search.items.indices.filter { Self.operation($0, search).outcome != .unknown }
+    guard known.allSatisfy({ Self.operation($0, search).index > 0 }) else { return false }
+    // A read reflects everything up to its index, so it follows the write at that index.
+    func rank(_ item: Int) -> (UInt64, Int, Int64, Int) {
+      (
+        Self.operation(item, search).index, search.items[item].effect.keepsState ? 1 : 0, search.items[item].end,
+        item
+      )
+    }
+    for item in known.sorted(by: { rank($0) < rank($1) }) {
+      if take(item) { continue }
+      var missing: [Int] = []
+      for length in 1...Self.longestBridge where missing.isEmpty { missing = bridge(to: item, from: state, length) }
+      unused.removeAll { missing.contains($0) }
+      guard !missing.isEmpty, missing.allSatisfy({ take($0) }), take(item) else { return false }
+    }
+    return true
+  }
+
+  private static func operation(_ item: Int, _ search: LinearizabilitySearch) -> History.Entry {
+    search.history.operations[search.items[item].place]
+  }
+
+  private mutating func take(_ item: Int) -> Bool {
+    let (before, effect) = (Int(search.items[item].before), search.items[item].effect)
+    guard search.items[item].end >= latestCall, before < 0 || isOrdered[before],
+      let next = search.apply(effect, to: state)
+    else { return false }
+    state = next
+    latestCall = max(latestCall, search.items[item].call)
+    isOrdered[item] = true
+    return true
+  }
+
+  /// Finds `length` operations of unknown outcome after which `item` can take effect; empty if there are none.
+  private mutating func bridge(to item: Int, from state: Int32, _ length: Int, used: [Int] = []) -> [Int] {
+    guard length > 0 else { return search.apply(search.items[item].effect, to: state) == nil ? [] : used }
+    for unknown in unused
+    where search.items[unknown].call <= search.items[item].end && !used.contains(unknown) {
+      guard let next = search.apply(search.items[unknown].effect, to: state), next != state else { continue }
+      let found = bridge(to: item, from: next, length - 1, used: used + [unknown])
+      if !found.isEmpty { return found }
+    }
+    return []
+  }
+}

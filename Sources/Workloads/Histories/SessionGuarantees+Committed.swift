@@ -1,0 +1,62 @@
+import FaultlinePrimitives
+
+/// Checks what is guaranteed even to a stale read: it returns a state that has existed.
+extension SessionGuarantee {
+  /// What is known about the writes to one key.
+  private struct Writes {
+    /// The writes that certainly took effect, by the index of their log entry.
+    var certain: [(index: UInt64, value: Int32)] = []
+    /// Values that the key may have had at any time, because the outcome or the log index of their write is unknown; 0
+    /// for a deletion.
+    var possible: Set<Int32> = []
+    /// Whether the key has appends or additions. Its reads are not checked then.
+    var isUnchecked = false
+
+    /// The value after the first `index` log entries; 0 (`none`) before the first write.
+    func value(after index: UInt64) -> Int32 {
+      let next = certain.indices.partitioningIndex { certain[$0].index > index }
+      return next == 0 ? 0 : certain[next - 1].value
+    }
+  }
+
+  func checkCommittedReads(_ history: History) -> Verdict {
+    let writes = Self.writes(history)
+    var checked = false
+    for place in history.operations.indices {
+      let read = history.operations[place]
+      guard read.function == .read, read.outcome == .ok, read.index > 0 else { continue }
+      let known = writes[read.key] ?? Writes()
+      guard !known.isUnchecked else { continue }
+      checked = true
+      let value = known.value(after: read.index)
+      if read.value == value || known.possible.contains(read.value) { continue }
+      let line = LinearizabilityExplanation.Line(history, place)
+      return .violated(
+        "\(line.text) at log index \(read.index), but the value at that index was \(history.text(value))")
+    }
+    return checked ? .held : .unchecked
+  }
+
+  // The dictionary is only iterated by `mapValues`, for which the order does not matter.
+  private static func writes(_ history: History) -> [Int32: Writes] {
+    var writes: [Int32: Writes] = [:]
+    for operation in history.operations {
+      switch (operation.function, operation.outcome) {
+      case (.read, _), (_, .fail), (_, .mismatch): break
+      case (.append, _), (.add, _): writes[operation.key, default: Writes()].isUnchecked = true
+      case (let function, let outcome):
+        let value = function == .delete ? 0 : operation.value
+        if outcome == .ok, operation.index > 0 {
+          writes[operation.key, default: Writes()].certain.append((operation.index, value))
+        } else {
+          writes[operation.key, default: Writes()].possible.insert(value)
+        }
+      }
+    }
+    return writes.mapValues { known in
+      var known = known
+      known.certain.sort { $0.index < $1.index }
+      return known
+    }
+  }
+}

@@ -1,0 +1,82 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlinePrimitives
+
+extension Function {
+  /// Adds its value, an integer, to the counter, which begins at 0.
+  public static let addAmount = Function("add", of: "counter")
+  /// Returns the counter.
+  public static let readCounter = Function("read", of: "counter")
+}
+
+/// Clients add amounts to one counter, and read it. A read lies between the least and the greatest sum that the additions
+/// allow, as in the checker `counter` of Jepsen.
+package struct Counter: Workload {
+  static let strict = Counter(name: "counter", amounts: 1..<5, isEventual: false)
+  static let growing = Counter(name: "g-counter", amounts: 0..<5, isEventual: true)
+  static let signed = Counter(name: "pn-counter", amounts: -5..<5, isEventual: true)
+
+  package let name: String
+  private let amounts: Range<Int64>
+  /// Whether a read may lack additions that were acknowledged before it began.
+  private let isEventual: Bool
+
+  package var functions: [Function] { [.addAmount, .readCounter] }
+  package var finalReads: [Operation] { [Operation(.readCounter)] }
+  package var model: (any ConsistencyModel)? { isEventual ? nil : Sum() }
+
+  package func operation(number: UInt64, choices: Choices) -> Operation {
+    guard choices.draw(for: number, 0, below: 2) == 0 else { return Operation(.readCounter) }
+    let amount = amounts.lowerBound + Int64(choices.draw(for: number, 1, below: UInt64(amounts.count)))
+    return Operation(.addAmount, value: .integer(amount))
+  }
+
+  package func anomaly(in history: History) -> Anomaly? {
+    var possible = Amounts()
+    var acknowledged = Amounts()
+    // For each open read, what it has to contain.
+    var owed: [Int: Amounts] = [:]
+    for (call, outcome) in history.events {
+      let amount = Int128(call.operation.value?.integer ?? 0)
+      switch (call.operation.function, outcome?.kind) {
+      case (.addAmount, nil): possible.add(amount)
+      case (.addAmount, .ok): acknowledged.add(amount)
+      case (.addAmount, .fail): possible.add(amount, times: -1)
+      case (.readCounter, nil): if call.isCurrent, !isEventual { owed[call.place] = acknowledged }
+      case (.readCounter, .ok):
+        let certain = owed.removeValue(forKey: call.place) ?? Amounts()
+        let least = certain.positive + possible.negative
+        let greatest = possible.positive + certain.negative
+        let sum = outcome?.value?.integer.map { Int128($0) }
+        if let sum, least <= sum, sum <= greatest { continue }
+        let isPossible = sum.map { possible.negative <= $0 && $0 <= possible.positive } ?? false
+        return Anomaly(
+          isPossible ? "no-addition-is-lost" : "nothing-invented", call,
+          "returned \(outcome?.value ?? .null); the sum of all additions so far is between \(least) and \(greatest)"
+        )
+      default: break
+      }
+    }
+    return nil
+  }
+
+  /// The sums of the amounts of each sign.
+  private struct Amounts {
+    var positive: Int128 = 0
+    var negative: Int128 = 0
+
+    mutating func add(_ amount: Int128, times: Int128 = 1) {
+      if amount > 0 { positive += amount * times } else { negative += amount * times }
+    }
+  }
+
+  private struct Sum: SequentialSpecification {
+    var sum: Int64 = 0
+
+    mutating func apply(_ call: Call) -> Bool {
+      guard call.operation.function == .addAmount else { return call.outcome?.value == .integer(sum) }
+      sum &+= call.operation.value?.integer ?? 0
+      return true
+    }
+  }
+}

@@ -1,0 +1,44 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlinePrimitives
+
+extension Function {
+  /// Adds its value, an integer, to the set.
+  public static let addElement = Function("add", of: "set")
+  /// Returns the elements of the set as a list.
+  public static let readSet = Function("read", of: "set")
+}
+
+/// Clients add elements to one set, and read it. A read may lack elements, but has none that nobody has added.
+package struct GrowingSet: Workload {
+  var add = Function.addElement
+  var read = Function.readSet
+
+  package var name: String { "g-set" }
+  package var functions: [Function] { [add, read] }
+  package var finalReads: [Operation] { [Operation(read)] }
+
+  package func operation(number: UInt64, choices: Choices) -> Operation {
+    choices.draw(for: number, 0, below: 2) == 0 ? Operation(add, value: .integer(Int64(number))) : Operation(read)
+  }
+
+  package func anomaly(in history: History) -> Anomaly? {
+    // For each element, its additions that have not certainly failed.
+    var additions: [Value: Int] = [:]
+    for (call, outcome) in history.events {
+      let answer = outcome?.value ?? .null
+      switch (call.operation.function, outcome?.kind) {
+      case (add, nil): additions[call.operation.value ?? .null, default: 0] += 1
+      case (add, .fail): additions[call.operation.value ?? .null, default: 0] -= 1
+      case (read, .ok):
+        guard answer.integer == nil, answer.text == nil, answer.map == nil else {
+          return Anomaly("replies-are-valid", call, "returned \(answer); expected a list of elements")
+        }
+        guard let element = answer.elements.first(where: { additions[$0, default: 0] == 0 }) else { continue }
+        return Anomaly("nothing-invented", call, "returned the element \(element), which nobody has added")
+      default: break
+      }
+    }
+    return nil
+  }
+}

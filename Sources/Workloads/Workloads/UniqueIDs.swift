@@ -1,0 +1,28 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlinePrimitives
+
+extension Function {
+  /// Returns a value that no other operation returns.
+  public static let generate = Function("generate", of: "ids")
+}
+
+/// Clients ask for identifiers, of which no two may be equal.
+package struct UniqueIDs: Workload {
+  package var name: String { "unique-ids" }
+  package var functions: [Function] { [.generate] }
+
+  package func operation(number: UInt64, choices: Choices) -> Operation { Operation(.generate) }
+
+  package func anomaly(in history: History) -> Anomaly? {
+    var owners: [Value: String] = [:]
+    for case (let call, let outcome?) in history.events where outcome.kind == .ok {
+      let identifier = outcome.value ?? .null
+      guard let other = owners.updateValue(call.client, forKey: identifier) else { continue }
+      return Anomaly(
+        "identifiers-are-unique", call,
+        "gave \(call.client) the identifier \(identifier), which \(other) had got before")
+    }
+    return nil
+  }
+}

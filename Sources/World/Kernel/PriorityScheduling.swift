@@ -1,0 +1,94 @@
+import FaultlinePrimitives
+
+/// Probabilistic concurrency testing (Burckhardt, Kothari, Musuvathi and Nagarakatti, ASPLOS 2010) on virtual time.
+/// Every lane has a random priority, and the next event is one with the highest priority among the eligible events.
+///
+/// Events within `window` of the oldest pending event are eligible. An event with a high priority happens at its own
+/// time. Events that were due before it happen late, as if the latency were higher or the process slower, which is
+/// possible in a real system too. So no event happens early or is delayed by more than the window, time never runs
+/// backwards, and lanes keep their order.
+///
+/// There are `depth` − 1 change points at random moments of the run. At each one, the lane that would be next is
+/// lowered: its priority falls below those of all lanes that have not been lowered. Lowered lanes are ordered by the
+/// numbers of their change points, as in the paper. Priorities belong to links instead of threads, after the chains of
+/// Ozkan, Majumdar, Niksic, Befrouei and Weissenbacher (OOPSLA 2018).
+@usableFromInline package struct PriorityScheduling: Sendable {
+  @usableFromInline var choices: Choices
+  @usableFromInline let window: Nanoseconds
+  /// Whether all links to a process have the same priority.
+  @usableFromInline let byProcess: Bool
+  @usableFromInline var points: SchedulePoints
+  /// Lanes that were lowered at a change point, with their new priorities.
+  @usableFromInline var lowered: ContiguousArray<(lane: Lane, priority: UInt64)> = []
+  /// The time of the last event that was taken.
+  @usableFromInline var clock = Instant.zero
+
+  /// - Precondition: `depth >= 1`, `window` and `duration` above zero.
+  package init(depth: Int, window: Nanoseconds, byProcess: Bool, over duration: Nanoseconds, _ choices: Choices) {
+    self.choices = choices
+    self.window = window
+    self.byProcess = byProcess
+    points = SchedulePoints(depth - 1, over: duration, .changePoint, choices)
+  }
+
+  @inlinable
+  @inline(never)
+  mutating func next<Payload: Schedulable>(
+    from queue: inout EventQueue<Payload>, notAfter limit: Instant
+  ) -> EventQueue<Payload>.Event? {
+    guard let first = queue.nextTime, first <= limit else { return nil }
+    while true {
+      let (next, lane, isFirst) = highest(in: queue, first)
+      let time = max(next.time, clock)
+      guard time <= limit else { return nil }
+      if let lane, let point = points.take(at: time) {
+        lowered.removeAll { $0.lane == lane }
+        lowered.append((lane, point.number + 1))
+        continue
+      }
+      clock = time
+      let event = isFirst ? queue.popFirst(notAfter: next.time) : queue.take(next.handle)
+      return event.map { (time, $0.sequence, $0.payload) }
+    }
+  }
+
+  /// The event with the highest priority within the window, and whether it is also the earliest one in the queue.
+  @inlinable
+  func highest<Payload: Schedulable>(
+    in queue: EventQueue<Payload>, _ first: Instant
+  ) -> (event: EventPosition, lane: Lane?, isFirst: Bool) {
+    // An event without a lane must happen at its own time, so later events are not eligible.
+    var end = first + window
+    queue.forEachPending(notAfter: end) { event, payload in
+      if event.time < end, payload.lane == nil { end = event.time }
+    }
+    var best: (event: EventPosition, lane: Lane?, priority: UInt64)?
+    var earliest: EventPosition?
+    queue.forEachPending(notAfter: end) { event, payload in
+      if earliest.map({ event < $0 }) ?? true { earliest = event }
+      let lane = payload.lane.map { byProcess ? Lane(of: $0.to) : $0 }
+      let priority = lane.map(priority) ?? 0
+      if let best {
+        guard priority > best.priority || priority == best.priority && event < best.event else { return }
+      }
+      best = (event, lane, priority)
+    }
+    guard let best else { preconditionFailure("the queue's first event lies within its window") }
+    return (best.event, best.lane, best.event == earliest)
+  }
+
+  /// The priority of a lane. Unless the lane was lowered, it is above those of all lowered lanes. Events without a lane
+  /// have priority 0, and are taken after all others up to their time.
+  @inlinable
+  func priority(of lane: Lane) -> UInt64 {
+    for each in lowered where each.lane == lane { return each.priority }
+    return choices.word(.schedulePriority, Entities(UInt64(lane.from), UInt64(lane.to)), 0) | 1 << 63
+  }
+}
+
+extension Purpose {
+  @usableFromInline package static var schedulePriority: Purpose {
+    @inlinable get { Purpose(2, "schedule-priority") }
+  }
+  static let changePoint = Purpose(3, "change-point")
+}

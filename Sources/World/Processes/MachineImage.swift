@@ -1,0 +1,166 @@
+import CFaultlineVirtualTime
+import FaultlineSockets
+import Foundation
+
+/// The file system with which an isolated machine starts: the installed software of the real machine, read-only, and empty
+/// folders for everything else. All that programs can write is on the simulated disk, except for the temporary folders.
+package struct MachineImage: Sendable {
+  /// A real file or folder that programs can read at another path.
+  package struct Mount: Sendable {
+    let real: String
+    let shown: String
+
+    package init(_ real: String, at shown: String) {
+      self.real = real
+      self.shown = shown
+    }
+  }
+
+  package static let workingFolder = "/data"
+  /// The folders that are empty after a loss of power.
+  private static let temporaryFolders = ["/tmp", "/run"]
+  package static let environment = [
+    "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingFolder,
+    "USER": "faultline",
+    "LANG": "C.UTF-8", "TZ": "UTC",
+  ]
+  static let software = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/opt", "/nix"]
+
+  let name: String
+  private let hosts: [(name: String, ip: UInt32)]
+  private let mounts: [Mount]
+
+  /// - Parameter hosts: the names that programs can resolve.
+  package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount]) {
+    self.name = name
+    self.hosts = hosts
+    self.mounts = mounts
+  }
+
+  /// Whether a real folder can be mounted at this path. The others are there already, or belong to the machine itself.
+  package static func canMount(at path: String) -> Bool {
+    let taken =
+      software + temporaryFolders + [
+        workingFolder, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run", "/var/lock",
+      ]
+    return path.hasPrefix("/") && path == absolutePath(path, in: "/") && path != "/"
+      && !taken.contains { path.isWithin($0) || $0.isWithin(path) }
+  }
+
+  /// The mounts with which programs find these real files and folders at their own paths; nil if one of them would hide a
+  /// folder of the machine itself.
+  package static func mounts(showing paths: [String]) -> [Mount]? {
+    let needed = Set(paths).filter { path in !(software + ["/etc"]).contains(where: path.isWithin) }
+    let hides = needed.contains { path in
+      let isBelow = ["/tmp/", "/var/tmp/", workingFolder + "/"].contains(where: path.hasPrefix)
+      return !isBelow && !canMount(at: path)
+    }
+    return hides ? nil : needed.sorted().map { Mount($0, at: $0) }
+  }
+
+  /// The path of an executable file on the machine; nil if the image has none of this name.
+  package func program(_ name: String, searching folders: String) -> String? {
+    (name.contains("/") ? [name] : folders.split(separator: ":").map { "\($0)/\(name)" }).first { path in
+      realPath(of: path).map(ProcessCommand.isProgram) ?? false
+    }
+  }
+
+  /// Where the real machine has a file that programs see at this path; nil if the path is not in a mounted folder.
+  package func realPath(of shown: String) -> String? {
+    // With `..`, a path could leave its mount.
+    let path = absolutePath(shown, in: "/")
+    let mount = (mounts + (Self.software + ["/etc"]).map { Mount($0, at: $0) }).first { path.isWithin($0.shown) }
+    return mount.map { $0.real + path.dropFirst($0.shown.count) }
+  }
+
+  /// The paths of all entries, relative to the root. They belong to the machine, and no fault of its disk changes them.
+  package var paths: Set<String> { Set(entries.map(\.path)) }
+
+  /// Removes what programs have written to the temporary folders of the machine with this root.
+  package func emptyTemporaryFolders(in root: String) {
+    for folder in Self.temporaryFolders {
+      let fixed = paths.filter { ("/" + $0).hasPrefix(folder + "/") }.map { String($0.dropFirst(folder.count)) }
+      NodeFolder(path: root + folder, fixed: Set(fixed)).wipe()
+    }
+  }
+
+  /// A real path of the mounts that does not exist.
+  package var missingMount: String? { mounts.first { !FileManager.default.fileExists(atPath: $0.real) }?.real }
+
+  /// The files that differ from those of the real machine.
+  private var files: KeyValuePairs<String, String> {
+    [
+      "/etc/hosts": "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
+      "/etc/hostname": name + "\n",
+      "/etc/resolv.conf": "",
+      "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n",
+      "/etc/passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::\(Self.workingFolder):/bin/sh\n",
+      "/etc/group": "root:x:0:\nfaultline:x:1000:\n",
+      "/etc/machine-id": String(
+        (name.utf8.reversed().map { String($0, radix: 16) }.joined() + String(repeating: "0", count: 32)).prefix(32)
+      ) + "\n",
+      "/etc/timezone": "Etc/UTC\n",
+      "/sys/devices/system/cpu/online": "0\n",
+      "/sys/devices/system/cpu/possible": "0\n",
+    ]
+  }
+
+  private static let links: KeyValuePairs = [
+    "/dev/fd": "/proc/self/fd", "/dev/stdin": "fd/0", "/dev/stdout": "fd/1", "/dev/stderr": "fd/2",
+    "/dev/shm": "/run",
+    "/var/run": "/run", "/var/lock": "/run", "/etc/localtime": "/usr/share/zoneinfo/Etc/UTC",
+  ]
+
+  /// In the order in which they are made. Of two entries with the same path, the first one counts.
+  var entries: [(kind: vt_entry_kind, path: String, content: String)] {
+    var entries: [(kind: vt_entry_kind, path: String, content: String)] = []
+    var paths: Set<String> = [""]
+    func add(_ kind: vt_entry_kind, _ path: String, _ content: String = "") {
+      guard paths.insert(path).inserted else { return }
+      add(VT_FOLDER, String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]))
+      entries.append((kind, String(path.dropFirst()), content))
+    }
+    let manager = FileManager.default
+    for path in Self.software where manager.fileExists(atPath: path) {
+      let link = try? manager.destinationOfSymbolicLink(atPath: path)
+      add(link == nil ? VT_MOUNT : VT_LINK, path, link ?? path)
+    }
+    for path in Self.temporaryFolders { add(VT_TEMPORARY, path) }
+    for mount in mounts.sorted(by: { $0.shown < $1.shown })
+    where !mounts.contains(where: { mount.shown.hasPrefix($0.shown + "/") }) {
+      guard Self.isClosedToPrograms(mount.real) else {
+        add(VT_MOUNT, mount.shown, mount.real)
+        continue
+      }
+      add(VT_FOLDER, mount.shown)
+      for name in ((try? manager.contentsOfDirectory(atPath: mount.real)) ?? []).sorted() {
+        let link = try? manager.destinationOfSymbolicLink(atPath: "\(mount.real)/\(name)")
+        add(link == nil ? VT_MOUNT : VT_LINK, "\(mount.shown)/\(name)", link ?? "\(mount.real)/\(name)")
+      }
+    }
+    for device in ["null", "zero", "full", "random", "urandom"] {
+      add(VT_MOUNT, "/dev/\(device)", "/dev/\(device)")
+    }
+    for (path, text) in files { add(VT_FILE, path, text) }
+    for (path, target) in Self.links { add(VT_LINK, path, target) }
+    // Relative links in the real folder still lead to the right places, since it is mounted at the same depth.
+    add(VT_MOUNT, "/.etc", "/etc")
+    for name in ((try? manager.contentsOfDirectory(atPath: "/etc")) ?? []).sorted() {
+      add(VT_LINK, "/etc/\(name)", "/.etc/\(name)")
+    }
+    for path in [Self.workingFolder, "/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
+    return entries
+  }
+
+  /// Whether programs could not enter a folder that the scenario gives them, such as one that root has made with `mktemp -d`.
+  /// Its entries are then mounted one by one, and their own permissions count.
+  private static func isClosedToPrograms(_ folder: String) -> Bool {
+    var status = stat()
+    guard geteuid() == 0, stat(folder, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return false }
+    return status.st_mode & 0o005 != 0o005
+  }
+}
+
+extension String {
+  fileprivate func isWithin(_ folder: String) -> Bool { self == folder || hasPrefix(folder + "/") }
+}

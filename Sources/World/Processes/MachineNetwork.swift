@@ -1,0 +1,83 @@
+import CFaultlineVirtualTime
+import FaultlinePrimitives
+import FaultlineSockets
+
+/// Carries out the calls that the programs of an isolated machine make on their sockets.
+package final class MachineNetwork {
+  package var stack: NetworkStack
+  /// The last call that has failed because of the scenario, as words that follow "It had tried to".
+  package var refusal: String?
+
+  package init(_ stack: NetworkStack) { self.stack = stack }
+
+  /// Returns the result of the system call.
+  func result(of call: inout vt_socket_call) -> Int64 {
+    do {
+      return Int64(try perform(&call))
+    } catch {
+      switch (error, call.address) {
+      case (.addressInUse, let address):
+        refusal =
+          "use port \((address ?? stack.localAddress(of: Int(call.socket))).port), which is in use on the same node"
+      case (.addressNotAvailable, let address?):
+        refusal = "bind \(address), but its node has the address \(SocketAddress.text(stack.ip))"
+      case (.networkUnreachable, let address?):
+        refusal =
+          "reach \(address.ip == VT_IPV6_OTHER ? "an IPv6 address" : "\(address)"), but only the hosts of the scenario can be reached"
+      default: break
+      }
+      return -Int64(error.rawValue)
+    }
+  }
+
+  private func perform(_ call: inout vt_socket_call) throws(SocketError) -> Int {
+    let socket = Int(call.socket)
+    var result = 0
+    switch call.operation {
+    case VT_POLL: result = Int(stack.events(of: socket).rawValue)
+    case VT_SEND: result = try stack.send(socket, .init(start: call.bytes, count: call.count), to: call.address)
+    case VT_RECEIVE, VT_PEEK:
+      (result, call.address) = try stack.receive(
+        socket, into: .init(start: call.bytes, count: call.count), peeks: call.operation == VT_PEEK)
+    case VT_OPEN_STREAM, VT_OPEN_DATAGRAM: result = stack.open(isStream: call.operation == VT_OPEN_STREAM)
+    case VT_BIND: try stack.bind(socket, to: SocketAddress(ip: call.ip, port: call.port))
+    case VT_LISTEN: try stack.listen(socket, backlog: call.count)
+    case VT_CONNECT: try stack.connect(socket, to: call.address)
+    case VT_ACCEPT: (result, call.address) = try stack.accept(socket)
+    // SHUT_RD is 0, and SHUT_WR is 1.
+    case VT_SHUTDOWN: try stack.shutDown(socket, reading: call.count != 1, writing: call.count != 0)
+    case VT_CLOSE: stack.close(socket)
+    case VT_LOCAL_ADDRESS: call.address = stack.localAddress(of: socket)
+    case VT_PEER_ADDRESS: call.address = try stack.peerAddress(of: socket)
+    case VT_CONFIGURE: stack.configure(socket, SocketOptions(call.options))
+    case VT_TAKE_ERROR: try stack.takeError(of: socket)
+    case VT_COUNT_UNREAD: result = stack.unreadBytes(of: socket)
+    default: throw .invalid
+    }
+    return result
+  }
+}
+
+extension vt_socket_call {
+  fileprivate var address: SocketAddress? {
+    get { has_address ? SocketAddress(ip: ip, port: port) : nil }
+    set { (has_address, ip, port) = (newValue != nil, newValue?.ip ?? 0, newValue?.port ?? 0) }
+  }
+}
+
+extension SocketOptions {
+  fileprivate init(_ options: vt_socket_options) {
+    self.init()
+    reusesAddress = options.reuses_address
+    reusesPort = options.reuses_port
+    resetsOnClose = options.resets_on_close
+    takesIPv4 = !options.is_ipv6_only
+    takesIPv6 = options.is_ipv6
+    if options.keeps_alive {
+      keepalive = (
+        .seconds(Int64(options.keep_idle)), .seconds(Int64(options.keep_interval)), Int(options.keep_count)
+      )
+    }
+    if options.user_timeout > 0 { userTimeout = .milliseconds(Int64(options.user_timeout)) }
+  }
+}

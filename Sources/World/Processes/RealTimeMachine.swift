@@ -1,0 +1,130 @@
+import CFaultlineVirtualTime
+import Foundation
+import Synchronization
+
+/// Runs one program in real time, for systems on which none can run on virtual time. The simulation waits for the clock
+/// before each turn. A repetition is not the same.
+package final class RealTimeMachine: HostedMachine {
+  /// The beginning of the run, which all processes share.
+  package final class Start: Sendable {
+    private let start = Mutex<ContinuousClock.Instant?>(nil)
+    package init() {}
+
+    fileprivate func wait(until time: Int64) {
+      let start = start.withLock { start in
+        if start == nil { start = .now - .nanoseconds(time) }
+        return start!
+      }
+      let rest = ContinuousClock.now.duration(to: start + .nanoseconds(time))
+      if rest > .zero { usleep(UInt32(rest / .microseconds(1))) }
+    }
+  }
+
+  /// How often the simulation looks for output.
+  private static let interval: Int64 = 1_000_000
+
+  private let folder: String
+  private let start: Start
+  private weak var process: RealTimeProcess?
+  private var startedFiles: [String] = []
+
+  /// - Parameter folder: the working folder.
+  package init(folder: String, since start: Start) {
+    self.folder = folder
+    self.start = start
+  }
+
+  package func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
+    -> any HostedProcess
+  {
+    precondition(process == nil && hasInput && !mergesOutput, "only a node that reads its input runs in real time")
+    let started = try RealTimeProcess(command, folder: folder)
+    process = started
+    startedFiles += command.words
+    return started
+  }
+
+  package func run(monotonic: Int64, wall: Int64) -> ProcessTurn {
+    start.wait(until: monotonic)
+    process?.poll()
+    return ProcessTurn(next: monotonic + Self.interval, doubt: "ran in real time")
+  }
+
+  package func takeStartedFiles() -> [String] { exchange(&startedFiles, with: []) }
+}
+
+private final class RealTimeProcess: HostedProcess {
+  private let process = Process()
+  private let input = Pipe()
+  private var output = (pipe: Pipe(), lines: LineBuffer())
+  private var errors = (pipe: Pipe(), lines: LineBuffer())
+  /// What the process has not read yet.
+  private var unread: [UInt8] = []
+  private(set) var end: ProcessEnd?
+
+  init(_ command: ProcessCommand, folder: String) throws {
+    process.executableURL = URL(fileURLWithPath: command.words[0])
+    process.arguments = Array(command.words.dropFirst())
+    process.environment = command.environment
+    process.currentDirectoryURL = URL(fileURLWithPath: folder)
+    process.standardInput = input
+    process.standardOutput = output.pipe
+    process.standardError = errors.pipe
+    do {
+      try process.run()
+    } catch {
+      throw ProcessError(description: "cannot start '\(command.words[0])': \(error.localizedDescription)")
+    }
+    for file in [output.pipe.fileHandleForReading, errors.pipe.fileHandleForReading, input.fileHandleForWriting] {
+      _ = fcntl(file.fileDescriptor, F_SETFL, fcntl(file.fileDescriptor, F_GETFL) | O_NONBLOCK)
+    }
+  }
+
+  deinit {
+    // Foundation starts each process in a group of its own, which also has the children.
+    kill(-process.processIdentifier, SIGKILL)
+    while process.isRunning { usleep(1_000) }
+  }
+
+  func write(_ line: [UInt8]) {
+    unread += line + [UInt8(ascii: "\n")]
+    passInput()
+  }
+
+  private func passInput() {
+    guard !unread.isEmpty else { return }
+    let written = unread.withUnsafeBytes {
+      vt_write_quietly(
+        input.fileHandleForWriting.fileDescriptor, $0.bindMemory(to: CChar.self).baseAddress, $0.count)
+    }
+    if written > 0 { unread.removeFirst(Int(written)) }
+  }
+
+  func poll() {
+    passInput()
+    guard !process.isRunning else { return }
+    let code = process.terminationStatus
+    end = process.terminationReason == .exit ? .exited(code) : .killed(signal: code)
+  }
+
+  func takeLines() -> [[UInt8]] { Self.take(&output) }
+  func takeErrors() -> [String] { Self.take(&errors).map { String(decoding: $0, as: UTF8.self) } }
+
+  private static func take(_ stream: inout (pipe: Pipe, lines: LineBuffer)) -> [[UInt8]] {
+    var bytes = [UInt8](repeating: 0, count: 65_536)
+    var lines: [[UInt8]] = []
+    while true {
+      let count = read(stream.pipe.fileHandleForReading.fileDescriptor, &bytes, bytes.count)
+      guard count > 0 else { return lines }
+      lines += bytes.withUnsafeBytes { stream.lines.lines(after: UnsafeRawBufferPointer(rebasing: $0[..<count])) }
+    }
+  }
+
+  var refusedCall: RefusedCall? { nil }
+
+  /// Only the end of the first process can be seen in real time.
+  func takeCrashes() -> [ProcessCrash] {
+    guard case .killed(let signal)? = end, let name = process.executableURL?.lastPathComponent else { return [] }
+    return ProcessCrash(of: name, signal: signal, isFirst: true).map { [$0] } ?? []
+  }
+}

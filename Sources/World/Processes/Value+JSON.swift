@@ -1,0 +1,67 @@
+import FaultlineNode
+import Foundation
+
+extension Value {
+  /// - Throws: a `DecodingError` if the bytes are not JSON.
+  package init(json bytes: [UInt8]) throws { self = try JSONDecoder().decode(Coded.self, from: Data(bytes)).value }
+
+  /// The value as JSON on one line, with the keys of maps in alphabetical order.
+  package var jsonBytes: [UInt8] {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    // Only numbers that are not finite cannot be encoded, and no JSON has them.
+    return (try? encoder.encode(Coded(self))).map { [UInt8]($0) } ?? Array("null".utf8)
+  }
+
+  package var json: String { String(decoding: jsonBytes, as: UTF8.self) }
+}
+
+private struct Coded: Codable {
+  let value: Value
+
+  init(_ value: Value) { self.value = value }
+
+  init(from decoder: any Decoder) throws {
+    // Most values are maps and texts.
+    if let members = try? decoder.container(keyedBy: Name.self) {
+      var map: [String: Value] = [:]
+      for name in members.allKeys { map[name.stringValue] = try members.decode(Coded.self, forKey: name).value }
+      value = .map(map)
+      return
+    }
+    let single = try decoder.singleValueContainer()
+    if let text = try? single.decode(String.self) {
+      value = .text(text)
+    } else if let integer = try? single.decode(Int64.self) {
+      value = .integer(integer)
+    } else if let elements = try? single.decode([Coded].self) {
+      value = .list(elements.map(\.value))
+    } else if single.decodeNil() {
+      value = .null
+    } else if let truth = try? single.decode(Bool.self) {
+      value = .truth(truth)
+    } else {
+      value = .number(try single.decode(Decimal.self).description)
+    }
+  }
+
+  func encode(to encoder: any Encoder) throws {
+    var container = encoder.singleValueContainer()
+    switch value {
+    case .null: try container.encodeNil()
+    case .truth(let truth): try container.encode(truth)
+    case .integer(let integer): try container.encode(integer)
+    case .number(let digits): try container.encode(Decimal(string: digits))
+    case .text(let text): try container.encode(text)
+    case .list(let elements), .set(let elements): try container.encode(elements.map(Coded.init))
+    case .map(let members): try container.encode(members.mapValues(Coded.init))
+    }
+  }
+
+  private struct Name: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
+  }
+}

@@ -1,0 +1,146 @@
+import CFaultlineVirtualTime
+import FaultlinePrimitives
+import FaultlineSockets
+import Foundation
+
+/// A machine whose programs run on virtual time. The same seeds, and the same input at the same times, give the same output.
+///
+/// The kernel lets only one thread control a process. Therefore a machine and its programs must only be used by the thread
+/// that has created it.
+package final class VirtualMachine: HostedMachine {
+  let machine: OpaquePointer
+  /// nil if the machine is not isolated, and its programs use the real network.
+  package let network: MachineNetwork?
+
+  /// A machine that shares its files and its network with the real one.
+  ///
+  /// - Parameter patience: after how many seconds of computing, or of waiting for the kernel, a program counts as hanging.
+  /// - Throws: `ProcessError` if this system does not allow it.
+  package init(folder: String, patience: Int = 10) throws {
+    network = nil
+    machine = try Self.create(vt_settings(), folder: folder, patience: patience)
+  }
+
+  /// A machine with its own files, name, user and sockets.
+  package init(_ image: MachineImage, _ network: MachineNetwork, patience: Int = 10) throws {
+    self.network = network
+    let texts = CStrings()
+    defer { extendLifetime(texts) }
+    let entries = image.entries.map {
+      vt_entry(kind: $0.kind, path: texts.keep($0.path), content: texts.keep($0.content))
+    }
+    machine = try entries.withUnsafeBufferPointer { entries in
+      var settings = vt_settings()
+      settings.network = {
+        Unmanaged<MachineNetwork>.fromOpaque($0!).takeUnretainedValue().result(of: &$1!.pointee)
+      }
+      settings.context = Unmanaged.passUnretained(network).toOpaque()
+      settings.name = UnsafePointer(texts.keep(image.name))
+      settings.ip = network.stack.ip
+      settings.entries = entries.baseAddress
+      settings.entry_count = entries.count
+      return try Self.create(settings, folder: MachineImage.workingFolder, patience: patience)
+    }
+  }
+
+  private static func create(_ settings: vt_settings, folder: String, patience: Int) throws -> OpaquePointer {
+    try folder.withCString { folder in
+      var settings = settings
+      settings.folder = folder
+      settings.patience = Int32(patience)
+      var step: UnsafePointer<CChar>?
+      if let machine = vt_create(&settings, &step) { return machine }
+      let reason = String(cString: strerror(errno))
+      throw ProcessError(
+        description: "this system does not allow \(step.map { String(cString: $0) } ?? "it") (\(reason))")
+    }
+  }
+
+  deinit { vt_destroy(machine) }
+
+  /// Why this system cannot run programs on virtual time; nil if it can.
+  package static let obstacle = failure { try VirtualMachine(folder: "/", patience: 1) }
+  /// The same for isolated machines.
+  package static let isolationObstacle =
+    obstacle
+    ?? failure {
+      try VirtualMachine(
+        MachineImage(name: "n1", hosts: [], mounts: []),
+        MachineNetwork(NetworkStack(ip: 0x0A00_0001) { _ in false }))
+    }
+
+  private static func failure(of make: () throws -> VirtualMachine) -> String? {
+    if case .failure(let error) = Result(catching: make) { "\(error)" } else { nil }
+  }
+
+  /// The path under which this process finds the root of the machine's file system.
+  package var root: String { "/proc/\(vt_pid(machine))/root/." }
+
+  /// Makes all machines stop running their programs, now and later. A signal handler may call this.
+  package static func abandonRuns() { vt_abandon_runs() }
+
+  package func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
+    -> any HostedProcess
+  {
+    try VirtualProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)
+  }
+
+  /// All arguments count as paths, because one of them may be a script.
+  package func takeStartedFiles() -> [String] {
+    var paths: UnsafePointer<CChar>?
+    let count = vt_take_started_files(machine, &paths)
+    guard count > 0 else { return [] }
+    return UnsafeRawBufferPointer(start: paths, count: count).split(separator: 0).map {
+      String(decoding: $0, as: UTF8.self)
+    }
+  }
+
+  /// While the disk is full, its files cannot grow.
+  package func setDisk(isFull: Bool) { vt_set_disk_full(machine, isFull) }
+
+  /// Lets the programs see what has happened to their sockets, in their next turn. Returns false if nothing has.
+  package func wakeSockets() -> Bool {
+    let changed = network?.stack.takeChangedSockets() ?? []
+    for socket in changed { vt_wake_socket(machine, Int32(socket)) }
+    return !changed.isEmpty
+  }
+
+  package func run(monotonic: Int64, wall: Int64) -> ProcessTurn {
+    let state = vt_run(machine, monotonic, wall)
+    let doubt: String? =
+      switch state.doubt {
+      case VT_INTERRUPTED: "was interrupted while it computed without a system call"
+      case VT_RANDOM_ADDRESSES: "has random addresses, because this system does not allow fixed ones"
+      default: nil
+      }
+    return ProcessTurn(
+      next: state.next == .max ? nil : state.next, readsWall: state.reads_wall, writesFiles: state.writes_files,
+      lacksSpace: state.lacks_space, doubt: doubt)
+  }
+
+  /// Returns the files that programs want to be durable since the last call.
+  package func takeSyncs() -> [ProcessSync] {
+    var syncs: [ProcessSync] = []
+    var next = vt_sync()
+    while vt_next_sync(machine, &next) {
+      let path = withUnsafeBytes(of: next.path) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+      let changed = Int(min(next.changed_from, next.changed_until))..<Int(next.changed_until)
+      syncs.append(ProcessSync(number: next.number, path: path, inode: next.inode, changed: changed))
+    }
+    return syncs
+  }
+
+  package func finish(_ sync: UInt64, succeeded: Bool) { vt_finish_sync(machine, sync, succeeded) }
+}
+
+/// Copies of texts for C functions, which are freed with the object.
+final class CStrings {
+  private var copies: [UnsafeMutablePointer<CChar>?] = []
+
+  func keep(_ text: String) -> UnsafeMutablePointer<CChar>? {
+    copies.append(strdup(text))
+    return copies[copies.count - 1]
+  }
+
+  deinit { for copy in copies { free(copy) } }
+}

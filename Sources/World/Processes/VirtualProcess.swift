@@ -1,0 +1,79 @@
+import CFaultlineVirtualTime
+import FaultlinePrimitives
+import Foundation
+
+/// A program on a `VirtualMachine`.
+final class VirtualProcess: HostedProcess {
+  private let machine: VirtualMachine
+  private let program: OpaquePointer
+  private var output = LineBuffer()
+  private var errors = LineBuffer()
+
+  init(_ command: ProcessCommand, on machine: VirtualMachine, seed: UInt64, hasInput: Bool, mergesOutput: Bool)
+    throws
+  {
+    let texts = CStrings()
+    defer { extendLifetime(texts) }
+    let environment = command.environment.sorted { $0.key < $1.key }.map { texts.keep("\($0.key)=\($0.value)") }
+    program = try (command.words.map(texts.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer { lists in
+      var settings = vt_command(
+        arguments: lists.baseAddress, environment: lists.baseAddress! + command.words.count + 1, seed: seed,
+        shuffles_threads: command.shufflesThreads, has_no_input: !hasInput, merges_output: mergesOutput)
+      if let program = vt_start(machine.machine, &settings) { return program }
+      let reason = String(cString: strerror(errno))
+      throw ProcessError(description: "cannot start '\(command.words[0])': \(reason)")
+    }
+    self.machine = machine
+  }
+
+  deinit { vt_end(machine.machine, program) }
+
+  func write(_ line: [UInt8]) {
+    (line + [UInt8(ascii: "\n")]).withUnsafeBytes {
+      vt_write(program, $0.bindMemory(to: CChar.self).baseAddress, $0.count)
+    }
+  }
+
+  var end: ProcessEnd? {
+    let status = vt_status_of(program)
+    switch status.condition {
+    case VT_EXITED: return .exited(status.number)
+    case VT_KILLED: return .killed(signal: status.number)
+    case VT_COMPUTED: return .computes
+    case VT_STUCK: return .blocked(call: Self.name(status.number))
+    default: return nil
+    }
+  }
+
+  var refusedCall: RefusedCall? {
+    let status = vt_status_of(program)
+    guard status.refused_call != 0 else { return nil }
+    return RefusedCall(
+      name: Self.name(status.refused_call), laterCalls: status.calls_since_refusal,
+      age: Nanoseconds(status.time_since_refusal))
+  }
+
+  func takeCrashes() -> [ProcessCrash] {
+    var crashes: [ProcessCrash] = []
+    var death = vt_death()
+    while vt_next_death(program, &death) {
+      let name = withUnsafeBytes(of: death.name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+      if let crash = ProcessCrash(of: name, signal: death.signal, isFirst: death.is_first) { crashes.append(crash) }
+    }
+    return crashes
+  }
+
+  private static func name(_ call: Int32) -> String {
+    vt_call_name(call).map { String(cString: $0) } ?? "\(call) (x86-64)"
+  }
+
+  func takeLines() -> [[UInt8]] { take(1, &output) }
+  func takeErrors() -> [String] { take(2, &errors).map { String(decoding: $0, as: UTF8.self) } }
+
+  private func take(_ stream: Int32, _ buffer: inout LineBuffer) -> [[UInt8]] {
+    var bytes: UnsafePointer<CChar>?
+    let count = vt_read(program, stream, &bytes)
+    let lines = buffer.lines(after: UnsafeRawBufferPointer(start: bytes, count: count))
+    return vt_status_of(program).condition == VT_RUNS ? lines : lines + buffer.takeRest()
+  }
+}

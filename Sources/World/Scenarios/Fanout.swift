@@ -1,0 +1,32 @@
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorld
+
+// What programs share that spread information from one node to all.
+
+extension Format<Int> {
+  package static let fanout = integer(1...10_000)
+}
+
+extension ProgramSettings {
+  /// Rejects a fanout that is not below the number of nodes.
+  package static func refuse(
+    fanout: Int, _ field: Field?, _ cluster: Place, nodes: Int
+  ) throws(ScenarioError) {
+    guard fanout >= nodes else { return }
+    throw ScenarioError(
+      at: field?.inner("fanout")?.value.place ?? cluster,
+      "cluster.\(section): a fanout of \(fanout) needs more than \(fanout) nodes, "
+        + "and there \(nodes == 1 ? "is 1" : "are \(nodes)")")
+  }
+}
+
+extension Scenario {
+  /// A workload with all operations in the first half of the run, so that the second half shows how they spread.
+  package func scattered<Source: RequestSource>(_ source: Source, count: Int) -> Arrivals<Source> {
+    Arrivals(
+      source: source, pacing: .scattered(count: UInt64(count)), start: .zero,
+      stop: .zero + max(duration / 2, Nanoseconds(1)), targets: 0..<cluster.nodes.count)
+  }
+}

@@ -1,0 +1,45 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineWorld
+
+/// Describes faults in words for reports: `partition leader→others at 10s`.
+extension Hosts {
+  /// Returns at most 200 characters, which is also the limit for names in scenarios.
+  package func name(_ schedule: PlannedFault.Schedule) -> String {
+    switch schedule {
+    case .once(let at, _, let action): shortened("\(action.fault.name(self)) at \(Units.text(at - .zero))")
+    case .repeating(let nemesis):
+      shortened(
+        alternatives(
+          nemesis.branches.prefix(4).map { $0.action.fault.name(self) }
+            + (nemesis.branches.count > 4 ? ["others"] : []))
+          + " from \(Units.text(nemesis.from - .zero)) to \(Units.text(nemesis.to - .zero))")
+    }
+  }
+
+  fileprivate func shortened(_ words: String) -> String {
+    words.unicodeScalars.count > 200 ? String(words.unicodeScalars.prefix(199)) + "…" : words
+  }
+}
+
+extension Scenario {
+  /// Describes an action whose selectors are resolved, with its parameters: `partition n1,n2 | n3,n4,n5`, `clock
+  /// {nodes: n1, step: -30s}`.
+  package func words(of action: FaultAction) -> String {
+    guard type(of: action.fault).showsSettings else { return action.fault.name(hosts) }
+    return hosts.shortened(
+      action.fault.written(FaultContext(hosts: hosts)).map { "\($0.key) \($0.value)" }.joined(separator: ", "))
+  }
+
+  /// Describes what a fault does: the name of a fault that happens once, or the given branch of a repeating fault.
+  package func words(ofFault fault: Int, branch: Int) -> String {
+    guard case .repeating(let nemesis) = faults[fault].schedule else { return faults[fault].name }
+    return nemesis.branches[branch].action.fault.name(hosts)
+  }
+
+  /// Replaces the name of every fault by its default name.
+  package mutating func nameFaults() {
+    let hosts = hosts
+    for place in faults.indices { faults[place].name = hosts.name(faults[place].schedule) }
+  }
+}

@@ -1,0 +1,37 @@
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineTelemetry
+import FaultlineWorld
+
+/// What a checker has seen of real processes, besides their effects.
+package struct ProcessReport: Sendable {
+  /// Why a repetition of the run may differ; nil if it cannot.
+  package var notRepeatable: String?
+  /// The real paths that may name an executable file or a script of the run.
+  package var startedFiles: Set<String> = []
+  /// Why the run proves less than it should, one sentence each.
+  package var doubts: [String] = []
+  /// Reads that Faultline has made to watch the nodes. They count for no measure, but their answers must be right too.
+  package var watchingReads: [HistoryEvent] = []
+  package private(set) var violations: [Violation] = []
+  /// The first limit of Faultline that a process has met.
+  package private(set) var limit: Finding?
+
+  package init() {}
+
+  package var endsRun: Bool { limit != nil || !violations.isEmpty }
+
+  package mutating func violate(_ invariant: StaticText, on process: Int, at now: Instant, _ detail: String) {
+    // What follows a limit may be its consequence.
+    guard limit == nil, violations.count < Violation.most else { return }
+    violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail))
+  }
+
+  package mutating func meet(limit name: String, at now: Instant, _ detail: String) {
+    guard limit == nil else { return }
+    limit = Finding(
+      name: Finding.limit, outcome: .inconclusive,
+      detail: "it met a limit of Faultline (\(name)) at \(HumanFormat.moment(now.nanoseconds)): \(detail)")
+  }
+}

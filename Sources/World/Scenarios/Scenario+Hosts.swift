@@ -1,0 +1,31 @@
+import FaultlineWorld
+
+extension Scenario {
+  /// What faults may refer to.
+  package var hosts: Hosts { Hosts(cluster, clients: workload?.clients ?? 0, identity) }
+
+  /// The name of each process of the program, and of its host: the nodes, then the clients `c1`, `c2`, …, then the services.
+  package var processNames: [String] { hosts.names.dropLast(identity?.settings.hosts.count ?? 0) }
+
+  /// The name of the settings with which every node starts.
+  package static let baseVariant = "base"
+}
+
+extension Hosts {
+  /// - Parameter otherRoles: the words that select nodes of other programs, for errors.
+  package init(
+    _ cluster: Scenario.Cluster, clients: Int, _ identity: Scenario.CompanionChoice? = nil,
+    otherRoles: [String] = []
+  ) {
+    let program = cluster.program
+    self.init(
+      nodes: cluster.nodes, clients: clients, services: program.about.services,
+      companions: identity?.settings.hosts ?? [],
+      program: ProgramTraits(
+        name: program.name, roles: program.about.roles, otherRoles: otherRoles,
+        messageKinds: program.kind.messageKinds, lengths: program.kind.lengths,
+        usesResources: program.settings.usesResources),
+      variants: [Scenario.baseVariant] + (program.varied?.variantNames ?? []),
+      groups: [.zone: cluster.zones, .rack: cluster.racks])
+  }
+}

@@ -1,0 +1,55 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorkloads
+import FaultlineWorld
+
+extension Scenario {
+  /// The parts of a plan that do not depend on the program.
+  package func plan<P: Program>(
+    seed: UInt64, programs: [P], workload: Arrivals<P.Requests>?,
+    _ telemetry: TelemetryPlan
+  ) -> SimulationPlan<P> {
+    let nodes = cluster.nodes.count
+    var plan = SimulationPlan(
+      seed: seed, programs: programs, nodes: nodes,
+      names: processNames, network: network, disks: disks.profiles(programs.count),
+      clocks: clocks.profiles(programs.count), faults: faults,
+      workload: workload, restartAfter: cluster.restartAfter, shufflesTies: ties == .seeded,
+      duration: duration, telemetry: telemetry)
+    plan.services = cluster.program.about.services.count
+    plan.resources = resources
+    plan.diskBudget = diskBudget
+    plan.choices = choices
+    plan.stopsAtViolation = onViolation == .stop
+    plan.healing = heals == .core ? .core(at: healAt) : .all
+    plan.domains = FailureDomains(
+      zones: cluster.zones.map(\.hosts), racks: cluster.racks.map(\.hosts))
+    plan.schedule = self.schedule.plan(seed: seed)
+    return plan
+  }
+}
+
+extension Scenario.WorkloadPlan {
+  /// When the clients send their requests.
+  ///
+  /// - Parameters:
+  ///   - nodes: the number of nodes, which the clients follow.
+  ///   - servers: the nodes that a client can be told to ask; empty if it finds its server itself.
+  ///   - source: makes the source of the program's requests.
+  package func arrivals<Source: RequestSource>(nodes: Int, servers: [String] = [], _ source: (Generator) -> Source)
+    -> Arrivals<Source>
+  {
+    let generator = Generator(operations.base, hasFinalReads: finalReads != nil, through: servers)
+    let pacing: Arrivals<Source>.Pacing =
+      switch pacing {
+      case .rate(let rate): .rate(milliPerSecond: rate)
+      case .think(let time, let inFlight): .think(time, inFlight: inFlight)
+      }
+    var workload = Arrivals(
+      source: source(generator), pacing: pacing, start: start, stop: stop, targets: nodes..<(nodes + clients))
+    workload.only = only
+    // Clients that run a process for each operation cannot begin all of them at once.
+    workload.finalReads = generator.finalReads.indices.map { (finalReads ?? stop) + .milliseconds(10 * Int64($0)) }
+    return workload
+  }
+}

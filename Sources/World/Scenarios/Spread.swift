@@ -1,0 +1,68 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorld
+
+/// How one piece of news, such as a change or a rumor, has spread through a cluster.
+package struct Spread: Sendable {
+  /// The number of the operation that began it, of the log entry, or of the node whose state it is, from 1.
+  package let number: UInt64
+  /// Whether it is about a node that is up.
+  package var isOfLiving = false
+  /// Whether the operation that began it was acknowledged.
+  package var isAcknowledged = false
+  package let begunAt: Instant
+  /// For each node, since when it has known this, whether durably or not; nil if it does not know it, or has lost it in
+  /// a crash.
+  package var knownAt: [Instant?]
+
+  package init(number: UInt64, begunAt: Instant, nodes: Int) {
+    self.number = number
+    self.begunAt = begunAt
+    knownAt = Array(repeating: nil, count: nodes)
+  }
+
+  /// Whether it was acknowledged and no node has it any more.
+  ///
+  /// - Parameter forgetful: for each node, whether it is down and the content of its disk was lost.
+  package func isLost(_ forgetful: ContiguousArray<Bool>) -> Bool {
+    isAcknowledged && !zip(knownAt, forgetful).contains { $0 != nil && !$1 }
+  }
+
+  /// The time from its beginning until the last of these nodes knew it; nil if one of them does not.
+  package func time(to nodes: [Int]) -> Nanoseconds? {
+    var last = begunAt
+    for node in nodes {
+      guard let moment = knownAt[node] else { return nil }
+      last = max(last, moment)
+    }
+    return last - begunAt
+  }
+}
+
+extension Spread {
+  /// The number of nodes that are not fully up, at most 4, and how far each item has spread.
+  package static func abstraction(
+    _ spreads: some Sequence<Spread>, _ conditions: [ProcessState]
+  ) -> [UInt64] {
+    let nodes = conditions.count
+    let halted = conditions.count { $0 != .up }
+    return [1 << 32 | UInt64(min(halted, 4))]
+      + spreads.map { spread in
+        // 0 to 3 for quarters of the nodes, 5 for all but one, 6 for all.
+        let known = spread.knownAt.count { $0 != nil }
+        return UInt64(known == nodes ? 6 : known == nodes - 1 ? 5 : known * 4 / nodes)
+      }
+  }
+}
+
+extension Figures {
+  /// - Parameter end: the end of the run, up to which items that have not reached all live nodes are measured.
+  package static func spreadTime(_ spreads: [Spread], _ live: [Int], until end: Instant) -> Figures {
+    // An item that no live node knows was lost together with the nodes that knew it.
+    let owed = spreads.filter { spread in live.contains { spread.knownAt[$0] != nil } }
+    let times = owed.map { $0.time(to: live) }
+    return Figures(
+      .spreadTime, times.compactMap { $0.map { Double($0.count) } },
+      unfinished: zip(owed, times).filter { $1 == nil }.map { spread, _ in Double((end - spread.begunAt).count) })
+  }
+}

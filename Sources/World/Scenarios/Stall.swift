@@ -1,0 +1,110 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorld
+
+/// Why a cluster makes no progress: a short explanation from the state of its nodes at the time by which it should have
+/// recovered.
+package struct Stall: Hashable, Sendable {
+  package let sentence: String
+  /// Whether no correct program could have made progress, because no majority of the nodes could communicate and work.
+  package let isExcused: Bool
+
+  package init(sentence: String, isExcused: Bool) {
+    self.sentence = sentence
+    self.isExcused = isExcused
+  }
+}
+
+/// Describes in a few words what is wrong with a node or between two nodes, and names the faults that cause it.
+package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
+  package let simulation: Simulation<P, J>
+  package let scenario: Scenario
+
+  package init(simulation: Simulation<P, J>, scenario: Scenario) {
+    self.simulation = simulation
+    self.scenario = scenario
+  }
+
+  package func name(_ index: Int) -> String { simulation.plan.names[index] }
+
+  /// nil if the node can work normally.
+  package func obstacle(with node: Int) -> String? {
+    let condition = simulation.condition(of: node)
+    let causes = simulation.faults(holding: node)
+    if condition.state == .down { return "is down" + by(causes, otherwise: "its process exited") }
+    if condition.state == .paused { return "is paused" + by(causes) }
+    if condition.clockIsFrozen { return "has frozen clocks" + by(causes) }
+    if condition.diskIsFull { return "has a full disk" + by(causes) }
+    if condition.diskStalls { return "has a stalled disk" + by(causes) }
+    if condition.hasLost { return "has lost durable data and not recovered it" }
+    return nil
+  }
+
+  /// nil if both nodes can reach each other.
+  package func obstacle(between one: Int, and other: Int) -> String? {
+    let there = simulation.carries(from: one, to: other)
+    let back = simulation.carries(from: other, to: one)
+    guard !there || !back else { return nil }
+    let causes =
+      (there ? [] : simulation.faults(from: one, to: other)) + (back ? [] : simulation.faults(from: other, to: one))
+    let what: String =
+      switch (there, back) {
+      case (false, false): "and \(name(one)) cannot reach each other"
+      case (false, true): "receives no messages from \(name(one))"
+      default: "cannot send messages to \(name(one))"
+      }
+    return what + by(causes)
+  }
+
+  private func by(_ faults: [ActingFault], otherwise: String? = nil) -> String {
+    var names: [String] = []
+    for each in faults {
+      let name = scenario.words(ofFault: each.fault, branch: each.branch)
+      if !names.contains(name) { names.append(name) }
+    }
+    if names.isEmpty, let otherwise { names = [otherwise] }
+    return names.isEmpty ? "" : " (\(names.prefix(2).joined(separator: "; ")))"
+  }
+}
+
+/// Whether a majority of the nodes could work together, and if not, which nodes are missing and why.
+package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
+  private let obstacles: Obstacles<P, J>
+  private let circle: (center: Int, members: [Int])
+  private let majority: Int
+
+  package init(_ simulation: Simulation<P, J>, _ scenario: Scenario) {
+    obstacles = Obstacles(simulation: simulation, scenario: scenario)
+    circle = simulation.largestCircle
+    majority = simulation.plan.nodes / 2 + 1
+  }
+
+  package var hasQuorum: Bool { circle.members.count >= majority }
+
+  package var stall: Stall {
+    let simulation = obstacles.simulation
+    let missing = (0..<simulation.plan.nodes).filter { !circle.members.contains($0) }
+    let reasons = missing.prefix(5).map { node -> String in
+      let obstacle =
+        obstacles.obstacle(with: node) ?? obstacles.obstacle(between: circle.center, and: node) ?? "is isolated"
+      return "\(obstacles.name(node)) \(obstacle)"
+    }
+    let more = missing.count > 5 ? ["and \(missing.count - 5) more are missing"] : []
+    let together =
+      circle.members.isEmpty
+      ? "no node can work" : "the largest working group is \(circle.members.map(obstacles.name).listed)"
+    return Stall(
+      sentence: "a majority was never up, connected and intact at the same time, so the group could not recover: "
+        + "\(majority) of \(simulation.plan.nodes) nodes are needed, but \(together); "
+        + (reasons + more).joined(separator: ", "),
+      isExcused: true)
+  }
+}
+
+extension [String] {
+  /// `n1, n2 and n3`.
+  package var listed: String {
+    guard count > 1, let last else { return first ?? "no node" }
+    return dropLast().joined(separator: ", ") + " and " + last
+  }
+}

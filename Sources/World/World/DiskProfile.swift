@@ -1,0 +1,69 @@
+import FaultlinePrimitives
+
+/// The behavior of a host's disk, which serves operations one after another. `DiskChange.keys` explains the properties.
+@usableFromInline package struct DiskProfile: Hashable, Sendable {
+  @usableFromInline package var write = Distribution.constant(.zero)
+  @usableFromInline package var sync = Distribution.constant(.milliseconds(1))
+  @usableFromInline package var failure = Ratio.zero
+  @usableFromInline package var lost = Ratio.zero
+  @usableFromInline package var misdirected = Ratio.zero
+  /// Whether syncs that cover an append or a replacement fail.
+  @usableFromInline package var isFull = false
+  @usableFromInline package var stalls = false
+  @usableFromInline package var unsynced = Unsynced.sectors
+
+  /// What a crash leaves of writes that were not durable.
+  @usableFromInline package enum Unsynced: String, Sendable, CaseIterable {
+    /// None, all, or a random subset of the sectors, drawn for each crash.
+    case sectors
+    /// Nothing.
+    case lost
+  }
+
+  @usableFromInline package static let standard = DiskProfile()
+
+  /// The size of a sector in bytes. A sector is written completely or not at all.
+  @usableFromInline static var sector: Int { 512 }
+}
+
+/// Changes to some properties of a disk. nil leaves a property unchanged.
+@usableFromInline package struct DiskChange: Hashable, Sendable {
+  @usableFromInline package var write: Distribution?
+  @usableFromInline package var sync: Distribution?
+  @usableFromInline package var failure: Ratio?
+  @usableFromInline package var lost: Ratio?
+  @usableFromInline package var misdirected: Ratio?
+  @usableFromInline package var isFull: Bool?
+  @usableFromInline package var stalls: Bool?
+  @usableFromInline package var unsynced: DiskProfile.Unsynced?
+
+  package init(
+    write: Distribution? = nil, sync: Distribution? = nil, failure: Ratio? = nil, lost: Ratio? = nil,
+    misdirected: Ratio? = nil, isFull: Bool? = nil, stalls: Bool? = nil, unsynced: DiskProfile.Unsynced? = nil
+  ) {
+    self.write = write
+    self.sync = sync
+    self.failure = failure
+    self.lost = lost
+    self.misdirected = misdirected
+    self.isFull = isFull
+    self.stalls = stalls
+    self.unsynced = unsynced
+  }
+
+  package func applied(to profile: DiskProfile) -> DiskProfile {
+    DiskProfile(
+      write: write ?? profile.write, sync: sync ?? profile.sync, failure: failure ?? profile.failure,
+      lost: lost ?? profile.lost, misdirected: misdirected ?? profile.misdirected,
+      isFull: isFull ?? profile.isFull, stalls: stalls ?? profile.stalls, unsynced: unsynced ?? profile.unsynced)
+  }
+}
+
+/// Whether disk faults are limited to what a correct program can recover from.
+@usableFromInline package enum DiskBudget: String, Sendable, CaseIterable {
+  /// At most a minority of the nodes has lost data at any time, and at most one of two mirrored files is damaged.
+  /// Records whose loss goes unnoticed are durable on a majority of the nodes, not counting the node that loses them.
+  case recoverable
+  /// Anything may be lost.
+  case unlimited
+}

@@ -1,0 +1,66 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// What is needed to read a fault: the hosts, links and resources that it may change, and when it may act.
+package struct FaultContext: Sendable {
+  package let hosts: Hosts
+  /// The profiles of the links that a fault may change.
+  package let links: [LinkProfile]
+  package let resources: ResourceProfile
+  package let span: FaultSpan
+
+  package init(
+    hosts: Hosts, links: [LinkProfile] = [.standard], resources: ResourceProfile = ResourceProfile(),
+    span: FaultSpan = FaultSpan(duration: Units.longestDuration, healAt: .never)
+  ) {
+    self.hosts = hosts
+    self.links = links
+    self.resources = resources
+    self.span = span
+  }
+
+  /// The kinds of faults that every program can have.
+  package static let kinds: [any Fault.Type] = [
+    Crash.self, Restart.self, Pause.self, Partition.self, LinkFault.self, DiskFault.self, Damage.self, Wipe.self,
+    ClockFault.self, Slow.self, PowerLoss.self, RollingRestart.self, Reconfiguration.self, Load.self, Leak.self,
+    AddedLatency.self,
+  ]
+}
+
+package struct FaultSpan: Sendable {
+  package let duration: Nanoseconds
+  package let healAt: Instant
+
+  package init(duration: Nanoseconds, healAt: Instant) {
+    self.duration = duration
+    self.healAt = healAt
+  }
+}
+
+extension Fault {
+  /// Reads the fault from a map that has its key, and possibly others that may stand beside it.
+  package static func read(_ fields: FieldReader, _ context: FaultContext) throws(ScenarioError) -> FaultAction {
+    if let field = fields.optional(key) { try check(field, context) }
+    var fault = blank
+    for key in keys(context) {
+      if let field = fields.optional(key.name) { try key.read(field, &fault) }
+    }
+    if fault.scope != .both, !context.hosts.companions.isEmpty {
+      var named: [String] = []
+      _ = fault.mapSelectors { selector in
+        if case .hosts(let hosts) = selector { named += hosts.map(context.hosts.name(of:)) }
+        return selector
+      }
+      if let name = named.first(where: context.hosts.companions.contains) {
+        throw try fields.required(key).error(
+          "this fault cannot act on '\(name)'; expected a host that runs the program")
+      }
+    }
+    return FaultAction(fault)
+  }
+
+  /// Returns the keys of the fault with their values as YAML.
+  package func written(_ context: FaultContext) -> Spelling.Pairs {
+    Self.keys(context).compactMap { key in key.write(self).map { (key.name, $0) } }
+  }
+}

@@ -1,0 +1,114 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// A fault that changes the behavior of the links from some hosts to others.
+package protocol SidedFault: Fault {
+  var from: Selector { get set }
+  var to: Selector { get set }
+}
+
+extension SidedFault {
+  package func mapSelectors(_ other: (Selector) -> Selector?) -> Self? {
+    guard let from = other(from), let to = other(to) else { return nil }
+    var fault = self
+    (fault.from, fault.to) = (from, to)
+    return fault
+  }
+
+  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+    guard let sides = targets.sides(from, to) else { return nil }
+    var fault = self
+    let links = targets.directed(sides.from, sides.to)
+    (fault.from, fault.to) = (.hosts(sides.from.sorted()), .hosts(sides.to.sorted()))
+    return ResolvedFault(FaultAction(fault), hosts: links.hosts, links: links)
+  }
+
+  @KeyList<Self>
+  static func sides(_ context: FaultContext) -> [Key<Self>] {
+    let selector = Format<Selector>.selector(context, hasOtherSide: true)
+    Key("from", \.from, selector, "The hosts that send the affected messages.").required
+    Key("to", \.to, selector, "The hosts that receive the affected messages.").required
+  }
+}
+
+extension FieldReader {
+  /// Rejects two sides that are each other's rest.
+  func checkSides(_ from: Selector, _ to: Selector) throws(ScenarioError) {
+    guard let field = optional("to") else { return }
+    if from == .others, to == .others {
+      throw field.mismatch(expected: "hosts: 'others' is what the other side does not name, and both sides say so")
+    }
+    if (from, to) == (.all, .others) || (from, to) == (.others, .all) {
+      throw field.mismatch(
+        expected: "other hosts: 'others' is what the other side does not name, and that is 'all'")
+    }
+  }
+}
+
+/// Links behave differently.
+package struct LinkFault: SidedFault {
+  package static let key = "link"
+  package static let blank = LinkFault(from: .random, to: .others, change: LinkChange())
+  package var from: Selector
+  package var to: Selector
+  package var change: LinkChange
+  package var scope: FaultScope { messageKinds == .max ? .both : .program }
+
+  package static func keys(_ context: FaultContext) -> [Key<LinkFault>] {
+    settings("Links behave differently for a while, as in [`network`](#network).") {
+      sides(context)
+      LinkChange.keys.keys.map { $0.within(\.change) }
+      Key(
+        "kinds", \.change.kinds, .kinds(context.hosts.program.messageKinds),
+        "The kinds of messages that are affected, such as AppendEntries."
+      ).written { $0.change.kinds != .max }.otherwise("all")
+    } check: { fault, fields throws(ScenarioError) in
+      try fields.checkSides(fault.from, fault.to)
+      var change = fault.change
+      change.kinds = .max
+      try change.refuseEmpty(fields)
+      for key in ["transport", "setup", "setup_timeout", "setup_failure", "reconnect"]
+      where fields.optional("kinds") != nil {
+        guard let field = fields.optional(key) else { continue }
+        throw ScenarioError(
+          at: field.keyPlace, "\(field.name) is the whole link's; expected no '\(key)' beside 'kinds'")
+      }
+      try change.refuseContradiction(fields, over: context.links)
+    }
+  }
+
+  package func name(_ hosts: Hosts) -> String { "link \(hosts.name(from))→\(hosts.name(to))" }
+  package static var showsSettings: Bool { true }
+  package var messageKinds: UInt16 { change.kinds }
+
+  package var effects: [FaultRecord.Effect] {
+    (change.drop != nil ? [.messagesFiltered] : []) + (change.corruption != nil ? [.messagesCorrupted] : [])
+  }
+
+  package func change(_ link: inout LinkProfile) { link = change.applied(to: link) }
+}
+
+extension Format<UInt16> {
+  /// One or more kinds of messages by name, stored as a bit mask.
+  fileprivate static func kinds(_ names: [String]) -> Format {
+    Format(
+      read: { field throws(ScenarioError) in
+        var mask: UInt16 = 0
+        for element in try field.oneOrMore(alternatives(names)) {
+          let word = try element.word(of: names)
+          mask |= 1 << UInt16(names.firstIndex(of: word) ?? 0)
+        }
+        return mask
+      },
+      write: { mask in
+        Spelling.list(names.enumerated().filter { mask >> UInt16($0.offset) & 1 == 1 }.map(\.element))
+      },
+      schema: ["anyOf": [["type": "string"], ["type": "array", "minItems": 1, "items": ["type": "string"]]]])
+  }
+}
+
+extension FaultAction {
+  package static func link(from: Selector, to: Selector, _ change: LinkChange) -> FaultAction {
+    FaultAction(LinkFault(from: from, to: to, change: change))
+  }
+}

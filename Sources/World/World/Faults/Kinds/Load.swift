@@ -1,0 +1,84 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// Other load takes a share of the hosts' processors.
+package struct Load: HostFault {
+  package static let key = "load"
+  package static let blank = Load(hosts: .random, share: 0, owner: .process)
+  package var hosts: Selector
+  /// In millionths, less than the whole.
+  package var share: UInt64
+  package var owner: Owner
+  package var scope: FaultScope { .both }
+
+  package enum Owner: String, Sendable, CaseIterable { case process, host }
+
+  package static func keys(_ context: FaultContext) -> [Key<Load>] {
+    settings("Other load takes a share of the processors.") {
+      nodes("The hosts that get the load.", context)
+      Key("cpu", \.share, .threshold, "The share of the processor that the load takes, from 1% to 99%.").required
+      Key(
+        "of", \.owner, .word,
+        "With `process`, the load ends if the process ends. With `host`, it continues until the fault ends.")
+    }
+  }
+
+  package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
+    if context.hosts.companions.isEmpty { try context.refuseWithoutResources(field) }
+  }
+
+  package func name(_ hosts: Hosts) -> String {
+    "\(owner == .process ? "runaway" : "load") on \(hosts.name(self.hosts))"
+  }
+  package static var showsSettings: Bool { true }
+  package var endsWithProcess: Bool { owner == .process }
+  package var effects: [FaultRecord.Effect] { [.workDelayed] }
+  package func change(_ host: inout HostState) { host.load += share }
+}
+
+/// Processes leak memory, also after a restart.
+package struct Leak: HostFault {
+  package static let key = "leak"
+  package static let blank = Leak(hosts: .random, rate: 0)
+  package var hosts: Selector
+  /// In bytes per second.
+  package var rate: UInt64
+
+  package static func keys(_ context: FaultContext) -> [Key<Leak>] {
+    settings(
+      "The processes leak memory, also after a restart. A process ends when it reaches the limit in `resources`."
+    ) {
+      nodes("The hosts whose processes leak memory.", context)
+      Key("rate", \.rate, .bandwidth, "The rate at which each process leaks memory, such as `10MB/s`.").required
+    }
+  }
+
+  package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
+    try context.refuseWithoutResources(field)
+    guard context.resources.limit == nil else { return }
+    throw field.keyError("nothing ends the process; expected a limit, as in resources: {memory: 512MiB}")
+  }
+
+  package func name(_ hosts: Hosts) -> String { "leak on \(hosts.name(self.hosts))" }
+  package static var showsSettings: Bool { true }
+  package var effects: [FaultRecord.Effect] { [.memoryLeaked, .processesKilled] }
+  package func change(_ host: inout HostState) { host.leak &+= rate }
+}
+
+extension FaultContext {
+  fileprivate func refuseWithoutResources(_ field: Field) throws(ScenarioError) {
+    guard !hosts.program.usesResources else { return }
+    throw field.keyError(
+      "nodes of '\(hosts.program.name)' use no processor here; "
+        + "expected program: mesh, with 'work' for its requests")
+  }
+}
+
+extension FaultAction {
+  package static func load(_ hosts: Selector, share: UInt64, endsWithProcess: Bool) -> FaultAction {
+    FaultAction(Load(hosts: hosts, share: share, owner: endsWithProcess ? .process : .host))
+  }
+  package static func leak(_ hosts: Selector, bytesPerSecond rate: UInt64) -> FaultAction {
+    FaultAction(Leak(hosts: hosts, rate: rate))
+  }
+}

@@ -1,0 +1,297 @@
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+
+/// Which directed links a partition cuts.
+package enum PartitionShape: Hashable, Sendable {
+  /// Separates ⌊n/2⌋ random nodes from the other nodes.
+  case halves
+  /// Separates the selected nodes from all other nodes, in both directions. They stay connected to each other.
+  case isolate(Selector)
+  /// Cuts the direction from `from` to `to`, but not the way back.
+  case oneWay(from: Selector, to: Selector)
+  /// Separates two random halves of the nodes, except for one node that both can reach.
+  case bridge
+  /// Each node can reach only its two neighbors in a random circle.
+  case ring
+  /// The same as `ring`, but with the nodes in this order.
+  case circle([NodeID])
+  /// Separates the hosts of different groups. A host in no group keeps all its links.
+  case groups([[NodeID]])
+  /// Separates every zone, or rack, from all others. A node in none keeps all its links.
+  case domains(FailureDomain)
+}
+
+/// How long flapping links are down and up in turn, beginning with down. The time is drawn anew for each turn.
+package struct Flap: Hashable, Sendable {
+  package var up: Distribution
+  package var down: Distribution
+
+  package init(up: Distribution, down: Distribution) {
+    self.up = up
+    self.down = down
+  }
+}
+
+/// Links are cut.
+package struct Partition: Fault {
+  package static let key = "partition"
+  package static let blank = Partition(shape: .halves, holds: false)
+  package var shape: PartitionShape
+  /// Whether messages that are sent or in flight on a cut link are not lost, but arrive after the partition heals.
+  package var holds: Bool
+  /// If set, the links go up and down in turn while the fault lasts.
+  package var flap: Flap?
+  package var scope: FaultScope { .both }
+
+  package static func keys(_ context: FaultContext) -> [Key<Partition>] {
+    [
+      Key(
+        key, \.shape, .shape(context),
+        "Links are cut: `halves`, `bridge`, `ring`, `zones`, `racks`, or a map with `isolate`, `groups`, `ring`, or `from` and `to`."
+      ).page("scenarios.md#partitions"),
+      Key(
+        "hold", \.holds, .flag,
+        "With `partition`: messages that are sent over a cut link, or are in flight on it, are not lost. They arrive after the partition heals."
+      ),
+      Key(
+        "flap", \.flap, Flap.keys.format,
+        "With `partition`: the links are repeatedly down and up until the fault ends."
+      ).listing(Flap.keys),
+    ]
+  }
+
+  package func name(_ hosts: Hosts) -> String {
+    "\(flap == nil ? "partition" : "flapping partition") \(hosts.name(shape))"
+  }
+  package var makesChoices: Bool { flap != nil }
+  package var cut: LinkCut? { holds ? .held : .lost }
+  package var effects: [FaultRecord.Effect] { [holds ? .messagesHeld : .messagesCut] }
+
+  package func mapSelectors(_ other: (Selector) -> Selector?) -> Partition? {
+    var fault = self
+    switch shape {
+    case .isolate(let selector):
+      guard let selector = other(selector) else { return nil }
+      fault.shape = .isolate(selector)
+    case .oneWay(let from, let to):
+      guard let from = other(from), let to = other(to) else { return nil }
+      fault.shape = .oneWay(from: from, to: to)
+    default: break
+    }
+    return fault
+  }
+
+  package func mapNamedHosts(_ other: (NodeID) -> NodeID?) -> Partition? {
+    var fault = self
+    switch shape {
+    case .groups(let groups):
+      let rest = groups.map { $0.compactMap(other) }.filter { !$0.isEmpty }
+      guard rest.count >= 2 else { return nil }
+      fault.shape = .groups(rest)
+    case .circle(let order):
+      let rest = order.compactMap(other)
+      guard rest.count >= 4 else { return nil }
+      fault.shape = .circle(rest)
+    default: break
+    }
+    return fault
+  }
+
+  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+    guard let links = targets.pattern(shape) else { return nil }
+    return ResolvedFault(
+      FaultAction(Partition(shape: links.shape, holds: holds, flap: flap)), hosts: links.hosts, links: links)
+  }
+
+  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    simulation.endConnections(cutBy: fault)
+    simulation.schedulePhase(of: fault, flap)
+  }
+
+  package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    let next = simulation.changeFault(fault.number) {
+      $0.phases += 1
+      $0.rests.toggle()
+    }
+    guard let fault = next else { return }
+    simulation.endConnections(cutBy: fault)
+    simulation.update(fault)
+    simulation.schedulePhase(of: fault, flap)
+  }
+}
+
+extension Simulation {
+  /// Messages in flight on a cut link are lost. A sender that sends meanwhile is notified if the way back is open.
+  fileprivate mutating func endConnections(cutBy fault: ActiveFault) {
+    guard fault.action.fault.cut == .lost else { return }
+    for number in links.links.indices
+    where fault.acts(from: links.links[number].from, to: links.links[number].to) {
+      links.links[number].end(.cut, by: Int32(fault.index))
+      close(number, .cut)
+      closeReverse(of: number, .cut)
+    }
+  }
+
+  /// Schedules when flapping links next go up or down.
+  fileprivate mutating func schedulePhase(of fault: ActiveFault, _ flap: Flap?) {
+    guard let flap else { return }
+    let entities = Entities(UInt64(fault.choiceKey.fault), UInt64(fault.choiceKey.number))
+    let time = choices.choose(.flap, entities, UInt64(fault.phases), from: fault.rests ? flap.up : flap.down)
+    queue.push(.faultPhaseEnds(fault.number), at: now + time)
+  }
+}
+
+// MARK: - Scenarios
+
+extension Hosts {
+  fileprivate func name(_ shape: PartitionShape) -> String {
+    switch shape {
+    case .halves: "halves"
+    case .bridge: "bridge"
+    case .ring, .circle: "ring"
+    case .domains(let domain): "\(domain.rawValue)s"
+    case .isolate(let selector): "around \(name(selector))"
+    case .oneWay(let from, let to): "\(name(from))→\(name(to))"
+    case .groups(let groups): groups.prefix(4).map(name).joined(separator: " | ") + (groups.count > 4 ? " | …" : "")
+    }
+  }
+}
+
+extension Flap {
+  fileprivate static let keys = Section(
+    "How long the links are up and down in turn.",
+    Flap(up: .constant(.milliseconds(1)), down: .constant(.milliseconds(1)))
+  ) {
+    Key("up", \.up, turn, "How long the links are up each time, at least 1 ms.").required
+    Key("down", \.down, turn, "How long the links are down each time, at least 1 ms. They are down first.").required
+  }
+
+  /// Each phase lasts at least 1 ms, so that virtual time advances.
+  private static let turn = Format<Distribution>.distribution.checked { distribution, field throws(ScenarioError) in
+    guard distribution.minimum < .milliseconds(1) else { return }
+    throw field.error("the shortest turn is \(Units.text(distribution.minimum)); expected none below 1ms")
+  }
+}
+
+extension Format<PartitionShape> {
+  /// The shapes that have a word, with the number of nodes that they need.
+  private static let words: [(word: String, shape: PartitionShape, nodes: Int)] = [
+    ("halves", .halves, 2), ("bridge", .bridge, 3), ("ring", .ring, 4), ("zones", .domains(.zone), 0),
+    ("racks", .domains(.rack), 0),
+  ]
+
+  fileprivate static func shape(_ context: FaultContext) -> Format {
+    let hosts = context.hosts
+    return Format(
+      read: { field throws(ScenarioError) in
+        if case .map = field.value.content { return try map(field, context) }
+        let names = words.map(\.word)
+        let expected = "\(alternatives(names)), or a map with isolate, groups, or from and to"
+        let word = try field.text(expected)
+        guard let (_, shape, nodes) = words.first(where: { $0.word == word }) else {
+          throw field.mismatch(expected: expected + suggestion(for: word, among: names))
+        }
+        try hosts.refuseFewerNodes(than: nodes, field)
+        if case .domains(let domain) = shape { try hosts.refuseWithout(domain, field, atLeast: 2) }
+        return shape
+      },
+      write: { shape in
+        switch shape {
+        case .circle(let order): "{ring: \(Spelling.list(order.map { Spelling.word(hosts.name(of: $0)) }))}"
+        case .isolate(let selector): "{isolate: \(Spelling.selector(selector, hosts))}"
+        case .oneWay(let from, let to):
+          Spelling.map([("from", Spelling.selector(from, hosts)), ("to", Spelling.selector(to, hosts))])
+        case .groups(let groups):
+          "{groups: \(Spelling.list(groups.map { Spelling.list($0.map { Spelling.word(hosts.name(of: $0)) }) }))}"
+        default: words.first { $0.shape == shape }?.word ?? ""
+        }
+      },
+      schema: schema)
+  }
+
+  private static func map(_ field: Field, _ context: FaultContext) throws(ScenarioError) -> PartitionShape {
+    let hosts = context.hosts
+    let fields = try FieldReader(field.value, name: field.name, keys: ["isolate", "from", "to", "groups", "ring"])
+    let (key, inner) = try fields.exactlyOne(of: ["isolate", "groups", "ring", "from"])
+    if key != "from", let to = fields.optional("to") {
+      throw ScenarioError(at: to.keyPlace, "\(to.name) goes with 'from'; found it beside '\(key)'")
+    }
+    switch key {
+    case "isolate":
+      try hosts.refuseFewerNodes(than: 2, inner)
+      return .isolate(try Format<Selector>.selector(context).read(inner))
+    case "groups": return .groups(try hosts.partitionGroups(inner))
+    case "ring":
+      let order = try hosts.hosts(inner, nodesOnly: true)
+      guard order.count == hosts.nodes.count, order.count >= 4 else {
+        throw inner.mismatch(expected: "every node once, and at least 4 of them")
+      }
+      return .circle(order)
+    default:
+      let side = Format<Selector>.selector(context, hasOtherSide: true)
+      let (from, to) = (try side.read(inner), try side.read(fields.required("to")))
+      try fields.checkSides(from, to)
+      return .oneWay(from: from, to: to)
+    }
+  }
+
+  private static var schema: SchemaValue {
+    let selector = ScenarioSchema.reference("selector")
+    let names: SchemaValue = ["type": "array", "minItems": 1, "items": ScenarioSchema.reference("hostName")]
+    return [
+      "anyOf": [
+        [
+          "enum": .words(words.map(\.word)),
+          "description": "The partition: random halves, halves that share one node, a circle, zones, or racks.",
+        ],
+        ScenarioSchema.map(
+          "Separates some nodes from all others, in both directions.", required: ["isolate"],
+          [("isolate", selector)]),
+        ScenarioSchema.map(
+          "Cuts the links in one direction.", required: ["from", "to"], [("from", selector), ("to", selector)]),
+        ScenarioSchema.map(
+          "Each node reaches only its two neighbors in this circle of all nodes.", required: ["ring"],
+          [("ring", names)]),
+        ScenarioSchema.map(
+          "Separates hosts of different groups. A host in none keeps all its links.", required: ["groups"],
+          [("groups", ["type": "array", "minItems": 2, "items": names])]),
+      ]
+    ]
+  }
+}
+
+extension Hosts {
+  fileprivate func refuseFewerNodes(than least: Int, _ field: Field) throws(ScenarioError) {
+    guard nodes.count < least else { return }
+    throw field.error(
+      "this partition needs at least \(least) nodes, and there "
+        + (nodes.count == 1 ? "is 1" : "are \(nodes.count)"))
+  }
+
+  fileprivate func partitionGroups(_ field: Field) throws(ScenarioError) -> [[NodeID]] {
+    let expected = "a list of at least two lists of hosts"
+    let elements = try field.list(expected)
+    guard elements.count >= 2 else { throw field.error("found a list of \(elements.count); expected \(expected)") }
+    var groups: [[NodeID]] = []
+    var seen: Set<NodeID> = []
+    for element in elements {
+      guard case .list(let members) = element.value.content else {
+        throw element.mismatch(expected: "a list of hosts")
+      }
+      let group = try hosts(element)
+      for (host, member) in zip(group, members) where !seen.insert(host).inserted {
+        throw ScenarioError(
+          at: member.place, "\(field.name): \(quoted(name(of: host))) is in two groups; expected it in one")
+      }
+      groups.append(group)
+    }
+    return groups
+  }
+}
+
+extension FaultAction {
+  package static func partition(_ shape: PartitionShape, hold: Bool = false, flap: Flap? = nil) -> FaultAction {
+    FaultAction(Partition(shape: shape, holds: hold, flap: flap))
+  }
+}

@@ -1,0 +1,56 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// Processes are paused. Their inputs wait.
+package struct Pause: HostFault {
+  package static let key = "pause"
+  package static let blank = Pause(hosts: .random)
+  package var hosts: Selector
+  package var scope: FaultScope { .both }
+
+  package static func keys(_ context: FaultContext) -> [Key<Pause>] {
+    onlyHosts("The processes are paused, and their inputs wait.", context)
+  }
+
+  package var endsWithProcess: Bool { true }
+  package var effects: [FaultRecord.Effect] { [.inputsDelayed] }
+
+  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    let paused = fault.incarnations.count { $0 != ActiveFault.none }
+    simulation.faults.credit(.processesPaused, fault: Int32(fault.index), count: UInt64(paused))
+  }
+
+  package func change(_ host: inout HostState) { host.isPaused = true }
+}
+
+/// Each input takes the processes some time.
+package struct Slow: HostFault {
+  package static let key = "slow"
+  package static let blank = Slow(hosts: .random, each: .constant(.zero))
+  package var hosts: Selector
+  package var each: Distribution
+  package var scope: FaultScope { .both }
+
+  package static func keys(_ context: FaultContext) -> [Key<Slow>] {
+    settings("Each message, timer and completed write keeps a process busy, and other inputs wait.") {
+      nodes("The hosts whose processes become slow.", context)
+      Key("each", \.each, .distribution, "How long each input keeps the process busy.").required
+    }
+  }
+
+  package static var showsSettings: Bool { true }
+  package var effects: [FaultRecord.Effect] { [.inputsDelayed] }
+
+  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    simulation.faults.credit(.processesSlowed, fault: Int32(fault.index), count: UInt64(fault.hosts.count))
+  }
+
+  package func change(_ host: inout HostState) { host.service = each }
+}
+
+extension FaultAction {
+  package static func pause(_ hosts: Selector) -> FaultAction { FaultAction(Pause(hosts: hosts)) }
+  package static func slow(_ hosts: Selector, each: Distribution) -> FaultAction {
+    FaultAction(Slow(hosts: hosts, each: each))
+  }
+}

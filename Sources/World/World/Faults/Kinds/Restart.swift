@@ -1,0 +1,102 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// Processes crash and start again at once.
+package struct Restart: HostFault {
+  package static let key = "restart"
+  package static let blank = Restart(hosts: .random)
+  package var hosts: Selector
+  package var scope: FaultScope { .both }
+
+  package static func keys(_ context: FaultContext) -> [Key<Restart>] {
+    onlyHosts("The processes crash and start again at once.", context)
+  }
+
+  package var instantName: String? { "a restart" }
+
+  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    for host in fault.hosts { simulation.restart(host, by: fault) }
+  }
+}
+
+/// Nodes crash and start again at once as another variant of their program, which they keep.
+package struct Reconfiguration: HostFault {
+  package static let key = "reconfigure"
+  package static let blank = Reconfiguration(hosts: .random, variant: 0)
+  package var hosts: Selector
+  package var variant: Int
+
+  package static func keys(_ context: FaultContext) -> [Key<Reconfiguration>] {
+    let nodes = Format<Selector>.selector(context).checked { selector, field throws(ScenarioError) in
+      guard context.hosts.hasClients(selector) else { return }
+      throw field.mismatch(expected: "nodes: clients have no settings")
+    }
+    return settings(
+      "The processes crash, start again at once with the settings of another variant, and keep them."
+    ) {
+      Key("nodes", \.hosts, nodes, "The nodes whose processes restart.").required
+      Key(
+        "variant", \.variant, .variant(context),
+        "The name of the variant in `cluster.variants`, or `base` for the original settings."
+      ).required
+    }
+  }
+
+  package func name(_ hosts: Hosts) -> String {
+    "reconfigure \(hosts.name(self.hosts)) as \(hosts.variants[variant])"
+  }
+  package var instantName: String? { "a reconfiguration" }
+
+  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    for host in fault.hosts {
+      simulation.reconfigure(host, as: variant, by: fault)
+      simulation.restart(host, by: fault)
+    }
+  }
+}
+
+extension Hosts {
+  fileprivate func hasClients(_ selector: Selector) -> Bool {
+    switch selector {
+    case .clients: true
+    case .hosts(let members): members.contains { $0.index >= nodes.count }
+    default: false
+    }
+  }
+}
+
+extension Format<Int> {
+  /// The name of one of the cluster's variants, stored as its number.
+  static func variant(_ context: FaultContext) -> Format {
+    let variants = context.hosts.variants
+    return Format(
+      read: { field throws(ScenarioError) in
+        guard variants.count > 1 else {
+          throw field.keyError("the cluster has no variants; expected 'cluster.variants' to name some")
+        }
+        return variants.firstIndex(of: try field.word(of: variants)) ?? 0
+      },
+      write: { variants.indices.contains($0) ? Spelling.word(variants[$0]) : "" }, schema: ["type": "string"])
+  }
+}
+
+extension Simulation {
+  /// From its next start on, the process runs another variant of its program.
+  mutating func reconfigure(_ host: NodeID, as variant: Int, by fault: ActiveFault) {
+    let index = host.index
+    guard processes[index].variant != variant else { return }
+    processes[index].variant = variant
+    faults.credit(.processesReconfigured, fault: Int32(fault.index))
+    // A process that is down already holds its next program, which must be replaced.
+    guard processes[index].state == .down else { return }
+    processes[index].program = plan.program(of: index, variant: variant)
+    processes[index].status = processes[index].program.status
+  }
+}
+
+extension FaultAction {
+  package static func restart(_ hosts: Selector) -> FaultAction { FaultAction(Restart(hosts: hosts)) }
+  package static func reconfigure(_ hosts: Selector, variant: Int) -> FaultAction {
+    FaultAction(Reconfiguration(hosts: hosts, variant: variant))
+  }
+}

@@ -1,0 +1,130 @@
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+
+/// One process after another is down for `each`. The next one follows when the previous one has been up for `between`.
+package struct RollingRestart: HostFault {
+  package static let key = "rolling_restart"
+  package static let blank = RollingRestart(hosts: .random, each: .zero, between: .zero)
+  package var hosts: Selector
+  package var each: Nanoseconds
+  package var between: Nanoseconds
+  /// The variant of its program with which each process restarts; nil to keep its variant.
+  package var variant: Int?
+
+  package struct Progress: Hashable, Sendable {
+    let hosts: [NodeID]
+    var done = 0
+    /// Whether the current host is down. Otherwise the next step is due when it has been up for long enough.
+    var isDown = false
+    /// The incarnation that has to stay up; nil while another fault keeps the process down.
+    var incarnation: UInt32?
+    /// When this incarnation has been up for long enough.
+    var isDoneAt = Instant.zero
+  }
+
+  package static func keys(_ context: FaultContext) -> [Key<RollingRestart>] {
+    settings("The processes restart one after another. The fault ends with the last one.") {
+      nodes("The nodes whose processes restart.", context)
+      Key("each", \.each, .positiveDuration, "How long each process is down.").required
+      Key("between", \.between, .positiveDuration, "How long a process is up before the next one follows.").required
+      Key(
+        "variant", \.variant, .variant(context),
+        "The variant in `cluster.variants` that each process runs after its restart."
+      ).otherwise("unchanged")
+    }
+  }
+
+  /// Rejects a rolling restart that could not restart all of its processes before the fault ends.
+  package func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError) {
+    let most = Int64(context.hosts.mostHosts(hosts))
+    guard each + between > length / max(1, most) else { return }
+    let whom = most == 1 ? "a process" : "up to \(most) processes"
+    throw field.error(
+      "\(whom), down for \(Units.text(each)) and then up for \(Units.text(between)), "
+        + "would not have their turns in \(Units.text(length)); expected the fault to last longer")
+  }
+
+  package func name(_ hosts: Hosts) -> String {
+    "rolling restart of \(hosts.name(self.hosts))" + (variant.map { " as \(hosts.variants[$0])" } ?? "")
+  }
+
+  /// The fault acts only on the current host, and only while that is down.
+  package func change(_ host: inout HostState) { host.isDown = true }
+
+  package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    simulation.takeDown(self, Progress(hosts: fault.hosts), of: fault)
+  }
+
+  package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
+    simulation.continueRolling(self, fault)
+  }
+}
+
+extension Simulation {
+  /// Starts the current process if it is down. Once it has been up for long enough, takes the next one down.
+  fileprivate mutating func continueRolling(_ roll: RollingRestart, _ fault: ActiveFault) {
+    // When a core of the nodes has healed, the fault keeps its last host down for good.
+    guard core.isEmpty, var progress = fault.rolling else { return }
+    let host = progress.hosts[progress.done]
+    if progress.isDown {
+      (progress.isDown, progress.incarnation) = (false, nil)
+      changeFault(fault.number) { ($0.rolling, $0.hosts) = (progress, []) }
+      update(host)
+      // If another fault keeps the process down, `watchStart` continues.
+      if !processes[host.index].isKeptDown { watch(roll, progress, of: fault) }
+    } else if isUp(host.index), processes[host.index].incarnation == progress.incarnation, now >= progress.isDoneAt
+    {
+      progress.done += 1
+      if progress.done < progress.hosts.count {
+        takeDown(roll, progress, of: fault)
+      } else if let place = faults.active.firstIndex(where: { $0.number == fault.number }) {
+        endFault(at: place)
+      }
+    }
+  }
+
+  /// A process has started. A rolling restart that has reached this process, but not seen this incarnation, now waits
+  /// until it has been up for long enough.
+  mutating func watchStart(of index: Int) {
+    // The process may have exited in its first step.
+    guard processes[index].state != .down else { return }
+    for fault in faults.active {
+      guard let progress = fault.rolling, !progress.isDown, progress.hosts[progress.done].index == index,
+        progress.incarnation != processes[index].incarnation, let roll = fault.action.fault as? RollingRestart
+      else { continue }
+      watch(roll, progress, of: fault)
+    }
+  }
+
+  fileprivate mutating func takeDown(
+    _ roll: RollingRestart, _ progress: RollingRestart.Progress, of fault: ActiveFault
+  ) {
+    var progress = progress
+    let host = progress.hosts[progress.done]
+    progress.isDown = true
+    changeFault(fault.number) { ($0.rolling, $0.hosts) = (progress, [host]) }
+    if let variant = roll.variant { reconfigure(host, as: variant, by: fault) }
+    crash(host, by: fault)
+    update(host)
+    queue.push(.faultPhaseEnds(fault.number), at: now + roll.each)
+  }
+
+  fileprivate mutating func watch(
+    _ roll: RollingRestart, _ progress: RollingRestart.Progress, of fault: ActiveFault
+  ) {
+    var progress = progress
+    progress.incarnation = processes[progress.hosts[progress.done].index].incarnation
+    progress.isDoneAt = now + roll.between
+    changeFault(fault.number) { $0.rolling = progress }
+    queue.push(.faultPhaseEnds(fault.number), at: progress.isDoneAt)
+  }
+}
+
+extension FaultAction {
+  package static func roll(
+    _ hosts: Selector, each: Nanoseconds, between: Nanoseconds, variant: Int? = nil
+  ) -> FaultAction {
+    FaultAction(RollingRestart(hosts: hosts, each: each, between: between, variant: variant))
+  }
+}

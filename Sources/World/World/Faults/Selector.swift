@@ -1,0 +1,196 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+
+/// Selects the hosts that a fault affects. It is resolved when the fault begins, and the hosts are fixed from then on.
+package enum Selector: Hashable, Sendable {
+  /// These hosts, nodes or clients, by number.
+  case hosts([NodeID])
+  /// The live node that carries the tag at the highest epoch.
+  case tagged(String)
+  /// Every live node that carries the tag.
+  case allTagged(String)
+  case random
+  /// This number of live nodes, at random.
+  case several(Int)
+  /// ⌊n/2⌋ + 1 nodes at random.
+  case majority
+  /// ⌊(n − 1)/2⌋ nodes at random.
+  case minority
+  /// A random number of random nodes, from one to ⌊(n − 1)/2⌋, so that the others still form a quorum.
+  case some
+  case all
+  /// Every node that the other side of the fault does not name.
+  case others
+  case clients
+  /// The nodes of a zone or a rack.
+  case domain(FailureDomain, DomainChoice)
+
+  /// The words in scenarios for selectors without a value.
+  package static let words: KeyValuePairs<String, Selector> = [
+    "random": .random, "majority": .majority, "minority": .minority, "some": .some, "all": .all,
+    "clients": .clients,
+    "others": .others,
+  ]
+}
+
+/// A group of hosts that can fail together.
+@usableFromInline package enum FailureDomain: String, Sendable, CaseIterable {
+  case zone, rack
+}
+
+/// Selects a zone or a rack.
+package enum DomainChoice: Hashable, Sendable {
+  /// The zone or rack with this index in the plan.
+  case number(Int)
+  /// A random one that has a live node.
+  case random
+  /// The one with the live node that has the tag at the highest epoch.
+  case ofTagged(String)
+}
+
+/// The nodes of each zone and each rack. A node may belong to none.
+@usableFromInline package struct FailureDomains: Hashable, Sendable {
+  package var zones: [[NodeID]]
+  package var racks: [[NodeID]]
+
+  package init(zones: [[NodeID]] = [], racks: [[NodeID]] = []) {
+    self.zones = zones
+    self.racks = racks
+  }
+
+  package subscript(domain: FailureDomain) -> [[NodeID]] { domain == .zone ? zones : racks }
+}
+
+// MARK: - Scenarios
+
+extension Format<Selector> {
+  /// - Parameter hasOtherSide: whether the selector is a `from` or a `to`, in which `others` is allowed.
+  package static func selector(_ context: FaultContext, hasOtherSide: Bool = false) -> Format {
+    let hosts = context.hosts
+    return Format(
+      read: { field throws(ScenarioError) in try hosts.selector(field, hasOtherSide: hasOtherSide) },
+      write: { Spelling.selector($0, hosts) }, schema: ScenarioSchema.reference("selector"))
+  }
+}
+
+extension Spelling {
+  package static func selector(_ selector: Selector, _ hosts: Hosts) -> String {
+    switch selector {
+    case .hosts(let members): self.hosts(members, hosts)
+    case .domain(let domain, let choice): map([(domain.rawValue, word(hosts.name(of: choice, in: domain)))])
+    case .several(let count): map([("random", "\(count)")])
+    default: hosts.word(for: selector)
+    }
+  }
+}
+
+extension Hosts {
+  /// The words that select hosts and that apply to this program.
+  private var words: [String] {
+    program.roles.map(\.word) + Selector.words.map(\.key).filter { $0 != "clients" || clients > 0 }
+  }
+
+  fileprivate func word(for selector: Selector) -> String {
+    let role = program.roles.first {
+      selector == ($0.selectsAll ? .allTagged($0.tag) : .tagged($0.tag))
+    }
+    return role?.word ?? Selector.words.first { $0.value == selector }?.key ?? "[]"
+  }
+
+  fileprivate func selector(_ field: Field, hasOtherSide: Bool) throws(ScenarioError) -> Selector {
+    let words = hasOtherSide ? words : words.filter { $0 != "others" }
+    if case .list = field.value.content { return .hosts(try hosts(field)) }
+    if case .map = field.value.content { return try group(field) }
+    let word = try field.text("a host, a list of hosts, or \(alternatives(words))")
+    if let host = number(of: word) { return .hosts([host]) }
+    guard words.contains(word) else { throw refusal(of: word, field, words) }
+    if let role = program.roles.first(where: { $0.word == word }) {
+      return role.selectsAll ? .allTagged(role.tag) : .tagged(role.tag)
+    }
+    if word == "minority", nodes.count < 3 {
+      throw field.mismatch(expected: "another selector: a minority is nobody in fewer than 3 nodes")
+    }
+    return Selector.words.first { $0.key == word }?.value ?? .random
+  }
+
+  private func refusal(of word: String, _ field: Field, _ words: [String]) -> ScenarioError {
+    let expected = "a host name or \(alternatives(words))"
+    if word == "others" {
+      return field.mismatch(expected: "\(expected): 'others' needs another side to differ from")
+    }
+    if word == "clients" { return field.mismatch(expected: "\(expected): without a workload there are no clients") }
+    if program.otherRoles.contains(word) {
+      return field.mismatch(expected: "\(expected): nodes of '\(program.name)' have no roles")
+    }
+    return field.mismatch(expected: expected + suggestion(for: word, among: words + names))
+  }
+
+  /// Reads `{random: 3}`, or a zone or rack, such as `{zone: east}`, `{rack: random}` or `{zone: leader}`.
+  private func group(_ field: Field) throws(ScenarioError) -> Selector {
+    let keys = FailureDomain.allCases.map(\.rawValue) + ["random"]
+    let fields = try FieldReader(field.value, name: field.name, keys: keys)
+    let (key, inner) = try fields.exactlyOne(of: keys)
+    guard let domain = FailureDomain(rawValue: key) else {
+      return .several(Int(try inner.integer(in: 1...UInt64(max(1, nodes.count)))))
+    }
+    try refuseWithout(domain, inner)
+    let role = program.roles.first
+    var words: [String] { groups(domain).map(\.name) + ["random"] + (role.map { [$0.word] } ?? []) }
+    let name = try inner.text(alternatives(words))
+    if name == "random" { return .domain(domain, .random) }
+    if let role, name == role.word { return .domain(domain, .ofTagged(role.tag)) }
+    guard let number = groups(domain).firstIndex(where: { $0.name == name }) else {
+      throw inner.mismatch(expected: alternatives(words) + suggestion(for: name, among: words))
+    }
+    return .domain(domain, .number(number))
+  }
+
+  /// - Throws: if the cluster has fewer than `least` zones or racks.
+  func refuseWithout(_ domain: FailureDomain, _ field: Field, atLeast least: Int = 1) throws(ScenarioError) {
+    let count = groups(domain).count
+    guard count < least else { return }
+    let there = count == 0 ? "no \(domain.rawValue)s" : "one \(domain.rawValue)"
+    let number = least == 1 ? "some" : "several"
+    throw field.keyError("the cluster has \(there); expected 'cluster.\(domain.rawValue)s' to name \(number)")
+  }
+
+  /// The largest number of hosts that a selector can find.
+  func mostHosts(_ selector: Selector) -> Int {
+    let count = nodes.count
+    switch selector {
+    case .hosts(let members): return members.count
+    case .tagged, .random: return 1
+    case .several(let number): return number
+    case .majority: return count / 2 + 1
+    case .minority, .some: return max(1, (count - 1) / 2)
+    case .allTagged, .all, .others: return count
+    case .clients: return clients
+    case .domain(let domain, .number(let number)): return groups(domain)[number].hosts.count
+    case .domain(let domain, _): return groups(domain).map(\.hosts.count).max() ?? 0
+    }
+  }
+
+  // MARK: Descriptions
+
+  /// Describes a selector in reports.
+  package func name(_ selector: Selector) -> String {
+    switch selector {
+    case .hosts(let members): name(members)
+    case .domain(let domain, let choice): "\(domain.rawValue) \(name(of: choice, in: domain))"
+    case .several(let count): "\(count) random"
+    default: word(for: selector)
+    }
+  }
+
+  package func name(_ members: [NodeID]) -> String {
+    members.prefix(4).map(name).joined(separator: ",") + (members.count > 4 ? ",…" : "")
+  }
+
+  fileprivate func name(of choice: DomainChoice, in domain: FailureDomain) -> String {
+    switch choice {
+    case .number(let number): groups(domain)[number].name
+    case .random: "random"
+    case .ofTagged(let tag): program.roles.first { $0.tag == tag }?.word ?? tag
+    }
+  }
+}

@@ -1,0 +1,258 @@
+import FaultlineNode
+import FaultlinePrimitives
+
+/// When faults begin and end, and what hosts and links are like meanwhile.
+extension Simulation {
+  mutating func scheduleFaults() {
+    for (index, fault) in plan.faults.enumerated() {
+      switch fault.schedule {
+      case .once(let at, _, _): queue.push(.faultBegins(Int32(index), occurrence: 0), at: at)
+      case .repeating(let nemesis): scheduleNext(of: index, nemesis, occurrence: 0, after: nemesis.from)
+      }
+    }
+  }
+
+  private mutating func scheduleNext(
+    of index: Int, _ nemesis: PlannedFault.Nemesis, occurrence: UInt32, after time: Instant
+  ) {
+    let interval = choices.choose(
+      .faultInterval, Entities(UInt64(plan.faults[index].id)), UInt64(occurrence), from: nemesis.every)
+    if time + interval < nemesis.to {
+      queue.push(.faultBegins(Int32(index), occurrence: occurrence), at: time + interval)
+    }
+  }
+
+  @usableFromInline mutating func beginFault(_ index: Int, occurrence: UInt32) {
+    guard !healsCore else { return }
+    let fault = plan.faults[index]
+    faults.begun[index] = UInt64(occurrence) + 1
+    let action: FaultAction
+    var until: Instant
+    var expires = Instant.never
+    var branch = 0
+    switch fault.schedule {
+    case .once(_, let end, let planned):
+      action = planned
+      until = end
+    case .repeating(let nemesis):
+      scheduleNext(of: index, nemesis, occurrence: occurrence + 1, after: now)
+      if nemesis.oneAtATime, faults.isBusy(index) { return }
+      // Drops an earlier occurrence that still waits for a target, so that occurrences do not accumulate.
+      faults.dropWaiting { $0.fault == index }
+      branch = self.branch(of: nemesis, fault.id, occurrence)
+      action = nemesis.branches[branch].action
+      until = now + nemesis.branches[branch].duration
+      expires = nemesis.to
+    }
+    // A fault that takes effect at one moment, such as a restart, may wait for a target for this long.
+    if action.isInstant { until = now + .seconds(1) }
+    let number = faults.nextNumber
+    faults.nextNumber += 1
+    let waiting = FaultTracker.Waiting(
+      number: number, fault: index, branch: branch,
+      choiceKey: fault.choiceKey ?? PlannedFault.ChoiceKey(fault: fault.id, number: occurrence), action: action,
+      until: until,
+      expires: expires)
+    if !inject(waiting) { faults.waiting.append(waiting) }
+    queue.push(.faultEnds(number), at: until)
+  }
+
+  /// Draws a branch by weight, from those that this seed uses.
+  private func branch(of nemesis: PlannedFault.Nemesis, _ fault: UInt32, _ occurrence: UInt32) -> Int {
+    let weights = nemesis.branches.indices.map { uses($0, of: nemesis, fault) ? nemesis.branches[$0].weight : 0 }
+    var place = choices.choose(
+      .faultBranch, Entities(UInt64(fault)), UInt64(occurrence), below: weights.reduce(0, +))
+    for (branch, weight) in weights.enumerated() {
+      if place < weight { return branch }
+      place -= weight
+    }
+    preconditionFailure("a draw lies below the sum of the weights")
+  }
+
+  /// With `swarms`, a seed uses one random branch in any case, and each other one with a probability of one half.
+  private func uses(_ branch: Int, of nemesis: PlannedFault.Nemesis, _ fault: UInt32) -> Bool {
+    guard nemesis.swarms else { return true }
+    let certain = choices.choose(.swarm, Entities(UInt64(fault)), 0, below: UInt64(nemesis.branches.count))
+    return branch == Int(certain)
+      || choices.choose(.swarm, Entities(UInt64(fault), UInt64(branch + 1)), 0, below: 2) == 1
+  }
+
+  /// The tags of a process have changed, so a waiting fault may find its target now.
+  @usableFromInline mutating func resolveWaitingFaults() {
+    let now = now
+    faults.dropWaiting { $0.expires <= now }
+    // A fault that begins here may change tags too. The list is emptied first, so that each fault is tried once.
+    let waiting = faults.waiting
+    faults.waiting = []
+    for fault in waiting where !inject(fault) { faults.waiting.append(fault) }
+  }
+
+  /// Begins a fault. Returns false if its selector finds no target.
+  private mutating func inject(_ waiting: FaultTracker.Waiting) -> Bool {
+    guard let found = waiting.action.fault.resolved(by: targets(waiting.choiceKey)) else { return false }
+    begin(waiting, found)
+    if found.action.fault.scope != .program { changeCompanion { $0.begin(waiting, found) } }
+    return true
+  }
+
+  mutating func begin(_ waiting: FaultTracker.Waiting, _ found: ResolvedFault) {
+    let acts = plan.isCompanion || found.action.fault.scope != .companion
+    let hosts = found.hosts.filter { acts && $0.index < processes.count }
+    let isInstant = waiting.action.isInstant
+    faults.records[waiting.fault].occurrences.append(
+      FaultRecord.Occurrence(
+        from: now, until: isInstant ? now : nil, hosts: found.hosts, branch: waiting.branch, action: found.action,
+        due: isInstant ? nil : waiting.until, choiceKey: waiting.choiceKey))
+    let fault = ActiveFault(
+      number: waiting.number, index: waiting.fault,
+      occurrence: faults.records[waiting.fault].occurrences.count - 1, choiceKey: waiting.choiceKey,
+      action: found.action, hosts: hosts,
+      incarnations: found.action.fault.endsWithProcess
+        ? hosts.map { isUp($0.index) ? processes[$0.index].incarnation : ActiveFault.none } : [],
+      links: found.links, effects: found.action.fault.effects.reduce(0) { $0 | 1 << UInt64($1.rawValue) })
+    if !isInstant {
+      advanceLeaks(of: fault)
+      faults.active.append(fault)
+    }
+    if acts { found.action.fault.begin(fault, in: &self) }
+    if !isInstant { update(fault) }
+  }
+
+  /// Memory that has leaked so far is accounted for before the set of faults that leak it changes.
+  mutating func advanceLeaks(of fault: ActiveFault) {
+    guard fault.causes(.memoryLeaked) else { return }
+    for host in fault.hosts { advanceLeak(of: host.index) }
+  }
+
+  // MARK: Ending
+
+  @usableFromInline mutating func endFault(_ number: UInt32) {
+    // Events of one moment may come in any order, so this one may come before `.heal`.
+    guard !healsCore else { return healCore() }
+    if let place = faults.waiting.firstIndex(where: { $0.number == number }) {
+      let fault = faults.waiting.remove(at: place)
+      faults.records[fault.fault].withoutTarget += 1
+      return
+    }
+    guard let place = faults.active.firstIndex(where: { $0.number == number }) else { return }
+    changeCompanion { $0.endFault(number) }
+    advanceLeaks(of: faults.active[place])
+    let ended = endFault(at: place)
+    update(ended)
+    if ended.causes(.clocksChanged) { faults.endClockChange(by: ended.index) }
+  }
+
+  /// Removes an active fault and records its end.
+  @discardableResult
+  mutating func endFault(at place: Int) -> ActiveFault {
+    let ended = faults.active.remove(at: place)
+    faults.records[ended.index].occurrences[ended.occurrence].until = now
+    return ended
+  }
+
+  /// A phase of a fault with several phases is over.
+  @usableFromInline mutating func endPhase(of number: UInt32) {
+    guard let fault = faults.active.first(where: { $0.number == number }) else { return }
+    fault.action.fault.endPhase(of: fault, in: &self)
+  }
+
+  /// Changes an active fault, and returns it; nil if it is no longer active.
+  @discardableResult
+  mutating func changeFault(_ number: UInt32, _ change: (inout ActiveFault) -> Void) -> ActiveFault? {
+    guard let place = faults.active.firstIndex(where: { $0.number == number }) else { return nil }
+    change(&faults.active[place])
+    return faults.active[place]
+  }
+
+  // MARK: Updating hosts and links
+
+  /// Brings the hosts or links of a fault that has begun, changed or ended in line with the faults that act now.
+  mutating func update(_ fault: ActiveFault) {
+    if let links = fault.links {
+      update(links, fault.action.fault.cut)
+    } else {
+      for host in fault.hosts { update(host) }
+      releaseStalledSyncs()
+    }
+  }
+
+  mutating func update(_ pattern: LinkPattern, _ cut: LinkCut?) {
+    for number in links.links.indices
+    where pattern.matches(from: links.links[number].from, to: links.links[number].to) {
+      if cut == nil { faults.change(&links.links[number], plan.network) } else { faults.cut(&links.links[number]) }
+    }
+    if cut == .held { releaseHeldDeliveries() }
+  }
+
+  mutating func update(_ host: NodeID) {
+    let state = state(of: host)
+    updateProcess(of: host, state)
+    updateBehavior(of: host, state)
+  }
+
+  /// What the active faults make of a host at this moment.
+  func state(of host: NodeID) -> HostState {
+    let index = host.index
+    var state = HostState()
+    (state.disk, state.drift) = (plan.disks[index], clocks[index].ownDrift)
+    for fault in faults.active where fault.acts(on: host, incarnation: processes[index].incarnation) {
+      fault.action.fault.change(&state)
+    }
+    return state
+  }
+
+  /// Starts, pauses or resumes the process if the faults require it.
+  mutating func updateProcess(of host: NodeID, _ state: HostState) {
+    let index = host.index
+    if state.isDown != processes[index].isKeptDown {
+      processes[index].isKeptDown = state.isDown
+      if !state.isDown, processes[index].state == .down { scheduleStart(of: index, at: now) }
+    }
+    guard state.isPaused != (processes[index].state == .paused), processes[index].state != .down else { return }
+    if state.isPaused { pause(index) } else { resume(index) }
+  }
+
+  /// Changes how fast the process, its disk and its clocks are, and what other load and leaks leave to it.
+  mutating func updateBehavior(of host: NodeID, _ state: HostState) {
+    let index = host.index
+    disks[index] = state.disk
+    plan.system?.setDisk(of: index, isFull: state.disk.isFull)
+    if state.service != processes[index].service { setServiceTime(index, state.service) }
+    changeLoad(of: index, to: state.load)
+    changeLeak(of: index, to: state.leak)
+    runClocks(of: index, state)
+  }
+
+  // MARK: Crashes
+
+  /// Crashes the process if it is up, and credits the fault with the effects.
+  mutating func crash(_ host: NodeID, by fault: ActiveFault, losesPower: Bool = false) {
+    let index = host.index
+    guard processes[index].state != .down else { return }
+    let remains = crash(index, losesPower ? "lost power" : "crashed", keepsSectors: !losesPower)
+    let number = Int32(fault.index)
+    faults.credit(.processesCrashed, fault: number)
+    faults.credit(.recordsLost, fault: number, count: UInt64(remains.lost))
+    faults.credit(.recordsTorn, fault: number, count: UInt64(remains.torn))
+    faults.credit(.recordsSurvived, fault: number, count: UInt64(remains.survived))
+    faults.credit(.recordsSpared, fault: number, count: UInt64(remains.spared))
+  }
+
+  /// Crashes the process and starts it again at once.
+  mutating func restart(_ host: NodeID, by fault: ActiveFault) {
+    guard processes[host.index].state != .down else { return }
+    crash(host, by: fault)
+    scheduleStart(of: host.index, at: now)
+  }
+
+  // MARK: Commands
+
+  /// Gives an administrator's command to a process, as an input.
+  package mutating func give(
+    _ command: any AdministratorCommand, to host: NodeID, by fault: ActiveFault, hasEffect: Bool = true
+  ) {
+    if hasEffect { faults.credit(.commandsGiven, fault: Int32(fault.index)) }
+    queue.push(
+      .input(Int32(host.index), incarnation: processes[host.index].incarnation, .admin(command), nil), at: now)
+  }
+}

@@ -1,0 +1,70 @@
+import FaultlineNode
+import FaultlinePrimitives
+
+/// Messages on links that are cut or held.
+extension Simulation {
+  /// Whether a message that is sent now can continue. A cut loses it; a hold keeps it for later.
+  @usableFromInline mutating func passesPartitions(_ delivery: Delivery<P.Message>, kind: UInt8) -> Bool {
+    let number = Int(delivery.link)
+    let link = links.links[number]
+    if link.isChanged { faults.creditChanges(from: link.from, to: link.to, kind: kind, plan.network) }
+    if link.isCut {
+      drop(.cut)
+      // A process that is down would not have received it anyway.
+      if processes[Int(delivery.to)].state != .down { faults.credit(.messagesCut, from: link.from, to: link.to) }
+      if link.profile.transport == .stream { reset(number, .cut) }
+      return false
+    }
+    if link.isHeld {
+      hold(delivery, wasInFlight: false)
+      return false
+    }
+    return true
+  }
+
+  @usableFromInline mutating func creditLoss(_ number: Int, _ kind: UInt8) {
+    let link = links.links[number]
+    faults.creditChanges(from: link.from, to: link.to, kind: kind, isLost: true, plan.network)
+  }
+
+  @usableFromInline mutating func hold(_ delivery: Delivery<P.Message>, wasInFlight: Bool) {
+    let link = links.links[Int(delivery.link)]
+    faults.credit(.messagesHeld, from: link.from, to: link.to)
+    if recorder.keepsTrace { recorder.hold(by: faults.lastCredited) }
+    let incarnation = processes[Int(delivery.from)].incarnation
+    heldDeliveries.append((delivery, wasInFlight, incarnation))
+  }
+
+  /// Releases the messages on links that are no longer held, in their original order.
+  mutating func releaseHeldDeliveries() {
+    guard heldDeliveries.contains(where: { !links.links[Int($0.delivery.link)].isHeld }) else { return }
+    var held = ContiguousArray<HeldDelivery<P.Message>>()
+    swap(&held, &heldDeliveries)
+    let late = late { lane in
+      held.contains { UInt32($0.delivery.from) == lane.from && UInt32($0.delivery.to) == lane.to }
+    }
+    // First the messages that were in flight when the hold began, then those that were sent during it.
+    for each in held where each.wasInFlight { release(each) }
+    putBehind(late)
+    for each in held where !each.wasInFlight { release(each) }
+  }
+
+  private mutating func release(_ held: HeldDelivery<P.Message>) {
+    let number = Int(held.delivery.link)
+    guard !links.links[number].isHeld else {
+      heldDeliveries.append(held)
+      return
+    }
+    var arrives = now
+    // A sender that has ended opens no connection. A message of an ended connection is lost when it arrives.
+    let isAlive = processes[Int(held.delivery.from)].incarnation == held.incarnation
+    let isPresent = held.delivery.connection == links.links[number].connection
+    if links.links[number].profile.transport == .stream, !held.wasInFlight, isAlive, isPresent {
+      guard prepare(held.delivery, number) else { return }
+      // It arrives after everything that was sent before it, and before everything that is sent from now on.
+      arrives = max(now, links.links[number].dialling.readyAt, links.links[number].lastArrival)
+    }
+    links.links[number].lastArrival = max(links.links[number].lastArrival, arrives)
+    queue.push(.delivery(held.delivery), at: arrives)
+  }
+}

@@ -1,0 +1,93 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+@usableFromInline package enum ProcessState: UInt8, Sendable {
+  case up, paused, down
+  /// Each input takes some time. Other inputs wait meanwhile.
+  case slow
+}
+
+/// The program of a process, its state across restarts, and the state of the current incarnation.
+@usableFromInline struct Process<P: Program>: Sendable {
+  /// A message that waits for a write to become durable, or is queued behind one that does.
+  @usableFromInline struct Held: Sendable {
+    @usableFromInline let message: P.Message
+    @usableFromInline let to: Endpoint
+    @usableFromInline let after: WriteToken?
+    @usableFromInline let context: TraceContext?
+
+    @inlinable
+    init(message: P.Message, to: Endpoint, after: WriteToken?, context: TraceContext?) {
+      self.message = message
+      self.to = to
+      self.after = after
+      self.context = context
+    }
+
+    @inlinable
+    consuming func takeMessage() -> P.Message { message }
+  }
+
+  /// An input that reached a paused or busy process.
+  @usableFromInline enum Waiting: Sendable {
+    case input(Input<P>, TraceContext?)
+    case timer(TimerID)
+  }
+
+  // Each step reads the properties up to `program`. They come first, so that the others need not be prefetched.
+  @inlinable static var bytesOfAStep: Int { 56 &+ MemoryLayout<P>.size }
+
+  @usableFromInline let endpoint: Endpoint
+  @usableFromInline var state = ProcessState.down
+  /// The number of the current incarnation. Events for an earlier one are ignored.
+  @usableFromInline var incarnation: UInt32 = 0
+  @usableFromInline var held = Outbox<Held>()
+  @usableFromInline var status: Status
+  @usableFromInline var digest = Digest()
+  @usableFromInline var program: P
+  @usableFromInline var restarts: UInt64 = 0
+  /// The index of the program variant that it is started with.
+  @usableFromInline var variant = 0
+  @usableFromInline var isKeptDown = false
+  /// How long each input takes; nil for no time.
+  @usableFromInline var service: Distribution?
+  /// Whether a slow process is working on an input.
+  @usableFromInline var isBusy = false
+  /// The number of restart orders that the process has given, in all incarnations.
+  @usableFromInline var orders: UInt64 = 0
+  /// The number of inputs that took time, in all incarnations.
+  @usableFromInline var served: UInt64 = 0
+  @usableFromInline var disk = ProcessDisk<P.Record>()
+  /// The last write that became durable in this incarnation.
+  @usableFromInline var completed = WriteToken(0)
+  @usableFromInline var backlog: ContiguousArray<Waiting> = []
+
+  @inlinable
+  init(endpoint: Endpoint, program: P) {
+    self.endpoint = endpoint
+    self.program = program
+    status = program.status
+  }
+
+  /// Whether one of the last `count` held messages is for `endpoint`.
+  @inlinable
+  func holds(_ endpoint: Endpoint, among count: Int) -> Bool {
+    count > 0 && held.withElements { $0.suffix(count).contains { $0.to == endpoint } }
+  }
+
+  /// Gives an input to the program, and the result to the checker. This happens here, so that the program is changed in
+  /// place and not copied. Returns whether the process's status has changed.
+  @inlinable
+  mutating func step<J: Checker>(
+    _ input: Input<P>, context: inout StepContext, effects: inout Effects<P>, checker: inout J, index: Int,
+    at now: Instant
+  ) -> Bool where J.Watched == P {
+    program.step(input, context: &context, effects: &effects)
+    checker.observe(input, effects: effects, program: program, process: index, at: now)
+    let shown = program.status
+    guard shown != status else { return false }
+    status = shown
+    return true
+  }
+}

@@ -1,0 +1,73 @@
+import FaultlineKernel
+import FaultlineNode
+import FaultlinePrimitives
+
+/// Changes of clocks, and their effect on timers.
+extension Simulation {
+  @usableFromInline struct FrozenTimer: Hashable, Sendable {
+    let process: Int
+    let timer: TimerID
+    /// The time until it fires, on the monotonic clock.
+    var remaining: Nanoseconds
+  }
+
+  /// Sets the drift, slew and freezing of a host's clocks.
+  mutating func runClocks(of index: Int, _ state: HostState) {
+    let (drift, slew, frozen) = (state.drift, state.slew, state.clocksAreFrozen)
+    let clock = clocks[index]
+    guard (drift, slew, frozen) != (clock.drift, clock.slew, clock.isFrozen) else { return }
+    guard (drift, frozen) != (clock.drift, clock.isFrozen) else {
+      clocks[index].run(drift: drift, frozen: frozen, slew: slew, at: now)
+      return
+    }
+    var waiting = frozenTimers.filter { $0.process == index }
+    frozenTimers.removeAll { $0.process == index }
+    for timer in 0..<StepLimits.timers {
+      let id = TimerID(UInt8(timer))
+      guard let handle = timers[index * StepLimits.timers + timer], let due = queue.time(of: handle) else {
+        continue
+      }
+      // The scheduler may have delayed the timer beyond its time.
+      let remaining = max(.zero, clock.reading(at: due) - clock.reading(at: now))
+      waiting.append(FrozenTimer(process: index, timer: id, remaining: remaining))
+      cancelTimer(id, of: index)
+    }
+    clocks[index].run(drift: drift, frozen: frozen, slew: slew, at: now)
+    for each in waiting { setTimer(each.timer, of: index, after: each.remaining) }
+  }
+
+  /// Sets a timer that fires after `time` on the process's monotonic clock.
+  @inlinable
+  mutating func setTimer(_ timer: TimerID, of index: Int, after time: Nanoseconds) {
+    if clocks[index].isFrozen {
+      freeze(timer, of: index, time)
+    } else {
+      setTimer(timer, of: index, at: clocks[index].moment(after: time, from: now))
+    }
+  }
+
+  @usableFromInline mutating func freeze(_ timer: TimerID, of index: Int, _ remaining: Nanoseconds) {
+    cancelTimer(timer, of: index)
+    // An operating system uses such a timer to handle packets, which it does whatever the clock shows.
+    if remaining == .zero, plan.system != nil { return setTimer(timer, of: index, at: now) }
+    frozenTimers.append(FrozenTimer(process: index, timer: timer, remaining: remaining))
+  }
+
+  @usableFromInline mutating func cancelFrozenTimer(_ timer: TimerID, of index: Int) {
+    frozenTimers.removeAll { $0.process == index && $0.timer == timer }
+  }
+
+  static func clocks(_ plan: SimulationPlan<P>, _ choices: Choices) -> ContiguousArray<HostClock> {
+    ContiguousArray(
+      plan.clocks.enumerated().map { host, profile in
+        func draw(_ purpose: Purpose, _ low: Int64, _ high: Int64) -> Int64 {
+          // If only one value is possible, no random choice is made.
+          low == high
+            ? low : low + Int64(choices.choose(purpose, Entities(UInt64(host)), 0, below: UInt64(high - low) + 1))
+        }
+        return HostClock(
+          drift: draw(.clockDrift, profile.slowest, profile.fastest),
+          offset: Nanoseconds(draw(.clockOffset, -profile.offset.count, profile.offset.count)))
+      })
+  }
+}

@@ -1,0 +1,127 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineTelemetry
+
+/// The connections of streams between two hosts. The first message opens one; a loss, a cut or a crash ends it.
+extension Simulation {
+  /// Ensures that a message on a stream has a connection. If none can be opened, returns false, and the message is
+  /// returned to its sender when the attempt has failed.
+  @usableFromInline mutating func prepare(_ delivery: Delivery<P.Message>, _ number: Int) -> Bool {
+    let link = links.links[number]
+    // A held message has not left yet, so it needs no connection.
+    guard !link.isConnected, !link.isHeld else { return true }
+    if link.profile.opensAtOnce {
+      if !link.isCut { open(number, at: now) }
+      return true
+    }
+    links.links[number].state = .closed
+    let back = links.links[links.find(from: link.to, to: link.from) ?? addLink(from: link.to, to: link.from)]
+    if back.isConnected, back.profile.transport == .stream, !link.isCut {
+      // The other host has already opened a connection, which is used for the way back.
+      open(number, at: max(now, back.dialling.readyAt))
+      return true
+    }
+    if link.dialling.state(at: now) == .idle, dial(number, back, for: delivery.context) { return true }
+    if processes[Int(delivery.to)].state != .down {
+      if link.isCut { faults.credit(.messagesCut, from: link.from, to: link.to) }
+      if back.isCut { faults.credit(.messagesCut, from: link.to, to: link.from) }
+      if link.isChanged {
+        faults.creditChanges(from: link.from, to: link.to, kind: delivery.message.kind, plan.network)
+      }
+    }
+    drop(.unreachable)
+    schedule(
+      .undelivered(delivery.message, to: processes[Int(delivery.to)].endpoint), for: Int(delivery.from),
+      delivery.context, at: max(now, links.links[number].dialling.failsAt))
+    return false
+  }
+
+  private mutating func open(_ number: Int, at ready: Instant) {
+    links.links[number].dialling.succeed(at: ready)
+    links.links[number].state = .open
+    counts.connections.opened &+= 1
+  }
+
+  /// Tries to open a connection, which fails across a cut, and if the other process is down.
+  private mutating func dial(_ number: Int, _ back: Link, for context: TraceContext?) -> Bool {
+    let (link, profile) = (links.links[number], links.links[number].profile)
+    let ends = Entities(UInt64(link.from.rawValue), UInt64(link.to.rawValue))
+    let ordinal = UInt64(link.connectAttempts)
+    links.links[number].connectAttempts &+= 1
+    let isCut = link.isCut || back.isCut
+    let setup = choices.choose(.connectionSetup, ends, ordinal, from: profile.setup)
+    let ready = now + (isCut ? profile.setupTimeout : setup)
+    let isAccepted = !choices.choose(.connectionFailure, ends, ordinal, chance: profile.setupFailure)
+    let succeeds = isAccepted && !isCut && processes[index(of: Endpoint(link.to))].state != .down
+    if telemetry.isOn {
+      telemetry.dialled(
+        from: index(of: Endpoint(link.from)), to: link.to, context, attempt: ordinal + 1, during: now..<ready,
+        fails: !succeeds)
+    }
+    if succeeds {
+      open(number, at: ready)
+    } else {
+      let pause = profile.reconnect.pause(after: link.dialling.failures)
+      links.links[number].dialling.fail(
+        at: ready, restingFor: choices.choose(.connectionRest, ends, ordinal, from: pause))
+      counts.connections.failed &+= 1
+    }
+    return succeeds
+  }
+
+  /// Ends a connection without notifying its sender.
+  mutating func close(_ number: Int, _ reason: DropReason) {
+    guard links.links[number].isConnected else { return }
+    links.links[number].state = .halfOpen
+    counts.connections.closed[reason.rawValue] &+= 1
+  }
+
+  /// Ends the connection in the opposite direction as well, if connections take time to open or can fail. Otherwise
+  /// each direction would be reopened over the other one forever.
+  mutating func closeReverse(of number: Int, _ reason: DropReason) {
+    let link = links.links[number]
+    guard !link.profile.opensAtOnce, let back = links.find(from: link.to, to: link.from) else { return }
+    if links.links[back].profile.transport == .stream { close(back, reason) }
+  }
+
+  /// Ends a stream's connection. Its sender is notified, unless the way back is cut or held.
+  @usableFromInline mutating func reset(_ number: Int, _ reason: DropReason) {
+    guard plan.system == nil else { return }
+    let wasOpen = links.links[number].state != .closed
+    close(number, reason)
+    links.links[number].end(reason)
+    guard wasOpen else { return }
+    closeReverse(of: number, reason)
+    links.links[number].state = .closed
+    let (from, to) = (links.links[number].from, links.links[number].to)
+    let back = links.find(from: to, to: from) ?? addLink(from: to, to: from)
+    guard !links.links[back].isCut, !links.links[back].isHeld else { return }
+    let ordinal = UInt64(links.links[number].resets)
+    links.links[number].resets &+= 1
+    let latency = choices.choose(
+      .resetLatency, Entities(UInt64(from.rawValue), UInt64(to.rawValue)), ordinal,
+      from: links.links[back].profile.latency)
+    // Each host has only one process. With several, each process that had sent a message would be notified.
+    let sender = index(of: Endpoint(from))
+    guard processes[sender].state != .down else { return }
+    schedule(.connectionClosed(Endpoint(to)), for: sender, at: now + latency)
+  }
+
+  /// Ends all connections of a process that has ended. On streams, messages in flight to it are lost, while messages
+  /// that it had already sent still arrive. Datagrams in flight to it may reach its next incarnation.
+  mutating func endConnections(of host: NodeID) {
+    for number in links.links.indices {
+      let isStream = links.links[number].profile.transport == .stream
+      let hasLeft = links.links[number].isConnected || links.links[number].profile.opensAtOnce
+      if links.links[number].to == host, isStream { reset(number, .processDown) }
+      guard links.links[number].from == host || links.links[number].to == host else { continue }
+      close(number, .processDown)
+      links.links[number].state = .closed
+      guard links.links[number].from == host else { continue }
+      // Messages that wait for a connection to open have not left, and are lost.
+      if isStream, !hasLeft || links.links[number].dialling.readyAt > now { links.links[number].end(.processDown) }
+      links.links[number].dialling = Dialling()
+    }
+  }
+}

@@ -1,0 +1,272 @@
+import FaultlineKernel
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRPC
+import FaultlineTelemetry
+
+/// Messages from one process to another.
+extension Simulation {
+  // MARK: Leaving
+
+  /// Sends a message once the write that it waits for is durable, and after earlier ones to the same endpoint.
+  @inlinable
+  mutating func send(
+    _ message: consuming P.Message, from index: Int, to: Endpoint, after: WriteToken?, mark: UInt64,
+    _ context: TraceContext?
+  ) {
+    let waits = after.map { $0 > processes[index].completed } ?? false
+    if waits || processes[index].holds(to, among: processes[index].held.count) {
+      processes[index].held.append(.init(message: message, to: to, after: after, context: context))
+    } else {
+      transmit(message, from: index, to: to, mark: mark, context)
+    }
+  }
+
+  /// Sends the held messages that waited for the last completed write or an earlier one.
+  @inlinable
+  mutating func releaseHeld(of index: Int) {
+    let completed = processes[index].completed
+    // Messages that must still wait are appended again, which keeps their order.
+    var kept = 0
+    for _ in 0..<processes[index].held.count {
+      guard let send = processes[index].held.popFirst() else { return }
+      let waits = send.after.map { $0 > completed } ?? false
+      if waits || processes[index].holds(send.to, among: kept) {
+        processes[index].held.append(send)
+        kept += 1
+      } else {
+        let (to, context, mark) = (send.to, send.context, plan.digests ? send.message.mark : 0)
+        transmit(send.takeMessage(), from: index, to: to, mark: mark, context)
+      }
+    }
+  }
+
+  @inlinable
+  mutating func transmit(
+    _ message: consuming P.Message, from index: Int, to: Endpoint, mark: UInt64, _ context: TraceContext?
+  ) {
+    let from = processes[index].endpoint
+    let target = self.index(of: to)
+    let kind = message.kind
+    counts.sent &+= 1
+    counts.bytesSent &+= UInt64(message.wireSize)
+    counts.byKind[Int(kind)] &+= 1
+    let number = links.find(from: from.host, to: to.host) ?? addLink(from: from.host, to: to.host)
+    // A process that sends to all of its peers has usually added their links in the same order.
+    if isLarge, !effects.items.isEmpty { links.links.prefetch(number &+ 1, bytes: Link.bytesOfADatagram) }
+    let ordinal = links.links[number].nextOrdinal(kind)
+    let key = Entities.message(from: from.word, to: to.word, kind: kind, group: 0)
+    if recorder.isOn { recordSending(of: message, from: index, to: target, ordinal) }
+    if !links.links[number].dependsOnKind {
+      scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, mark: mark, context)
+    } else {
+      scheduleDeliveryByKind(
+        message, from: index, to: target, over: number, kind, key, ordinal, mark: mark, context)
+    }
+    if recorder.keepsTrace { recorder.attribute(to: faults.lastCredited) }
+  }
+
+  /// Sends a message over a link that behaves differently for messages of this kind.
+  @usableFromInline mutating func scheduleDeliveryByKind(
+    _ message: consuming P.Message, from index: Int, to target: Int, over number: Int, _ kind: UInt8,
+    _ key: Entities, _ ordinal: UInt64, mark: UInt64, _ context: TraceContext?
+  ) {
+    let usual = links.links[number].profile
+    links.links[number].profile = faults.profile(
+      from: links.links[number].from, to: links.links[number].to, plan.network, kind: kind)
+    scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, mark: mark, context)
+    links.links[number].profile = usual
+  }
+
+  @inlinable
+  @inline(__always)
+  mutating func scheduleDelivery(
+    _ message: consuming P.Message, from index: Int, to target: Int, over number: Int, _ kind: UInt8,
+    _ key: Entities, _ ordinal: UInt64, mark: UInt64, _ context: TraceContext?
+  ) {
+    let profile = links.links[number].profile
+    if plan.network.encodesMessages {
+      guard let other = recoded(message) else {
+        drop(.undecodable)
+        return
+      }
+      message = other
+    }
+    // The size must be read before the message is moved, and is only needed if the bandwidth is limited.
+    let size = profile.bandwidth == nil ? 0 : message.wireSize
+    let delivery = Delivery(
+      message: consume message, from: index, to: target, link: number, connection: links.links[number].connection,
+      mark: mark, context: context, traced: recorder.currentMessage)
+    let isStream = profile.transport == .stream
+    if isStream, !links.links[number].isConnected, !prepare(delivery, number) { return }
+    if links.links[number].isFaulty || choices.someAreFixed {
+      guard passesPartitions(delivery, kind: kind), !dropOrCorrupt(delivery, key, ordinal, kind) else { return }
+    }
+    if !profile.loss.isZero || choices.someAreFixed, choices.choose(.loss, key, ordinal, chance: profile.loss) {
+      drop(.loss)
+      if links.links[number].isChanged { creditLoss(number, kind) }
+      if isStream { resetStream(of: delivery) }
+      return
+    }
+    var leaves = isStream ? max(now, links.links[number].dialling.readyAt) : now
+    if let bandwidth = profile.bandwidth {
+      guard
+        let end = endOfTransmission(of: size, over: number, from: leaves, bandwidth, limit: profile.queueLimit)
+      else {
+        drop(.queueFull)
+        if isStream { reset(number, .reset) }
+        return
+      }
+      leaves = end
+    }
+    let latency = choices.choose(.latency, key, ordinal, from: profile.latency)
+    var arrives = links.links[number].arrival(leaving: leaves, after: latency)
+    if !isStream {
+      if !profile.reordering.isZero || choices.someAreFixed,
+        choices.choose(.reordering, key, ordinal, chance: profile.reordering)
+      {
+        arrives = arrives + choices.choose(.reorderDelay, key, ordinal, from: profile.reorderDelay)
+      }
+      if !profile.duplication.isZero || choices.someAreFixed,
+        choices.choose(.duplication, key, ordinal, chance: profile.duplication),
+        !plan.kindsWithoutCopies.contains(kind)
+      {
+        counts.duplicated &+= 1
+        let copy = leaves + choices.choose(.copyLatency, key, ordinal, from: profile.latency)
+        var doubled = delivery
+        if recorder.keepsTrace { doubled.traced = recorder.duplicate(doubled.message.summary) }
+        queue.push(.delivery(doubled), at: copy)
+      }
+    }
+    queue.push(.delivery(consume delivery), at: arrives)
+  }
+
+  /// Silent loss and corruption, which a stream does not notice (`loss` resets it). Returns whether the message is lost.
+  @usableFromInline mutating func dropOrCorrupt(
+    _ delivery: Delivery<P.Message>, _ key: Entities, _ ordinal: UInt64, _ kind: UInt8
+  ) -> Bool {
+    let number = Int(delivery.link)
+    guard links.links[number].dropsOrCorrupts || choices.someAreFixed else { return false }
+    let profile = links.links[number].profile
+    let (from, to) = (links.links[number].from, links.links[number].to)
+    if choices.choose(.filter, key, ordinal, chance: profile.drop) {
+      drop(.filtered)
+      faults.credit(.messagesFiltered, from: from, to: to, kind: kind)
+      return true
+    }
+    guard choices.choose(.corruption, key, ordinal, chance: profile.corruption) else { return false }
+    var writer = WireWriter()
+    delivery.message.encode(into: &writer)
+    var bytes = writer.bytes
+    let checksum = Self.checksum(bytes)
+    let bit = choices.choose(.corruptedBit, key, ordinal, below: UInt64(max(1, bytes.count)) * 8)
+    if !bytes.isEmpty { bytes[Int(bit / 8)] ^= 1 << UInt8(bit % 8) }
+    // An empty message has no bits to flip.
+    guard Self.checksum(bytes) != checksum else { return false }
+    drop(.corrupted)
+    faults.credit(.messagesCorrupted, from: from, to: to, kind: kind)
+    if profile.transport == .stream { reset(number, .reset) }
+    return true
+  }
+
+  /// The checksum that a frame carries after its content.
+  private static func checksum(_ bytes: [UInt8]) -> UInt64 {
+    var digest = Digest()
+    digest.fold(bytes: bytes)
+    return digest.words.low
+  }
+
+  /// When the last of `size` bytes has been transmitted; nil if more than `limit` bytes would be waiting.
+  @inlinable
+  mutating func endOfTransmission(
+    of size: Int, over number: Int, from time: Instant, _ bandwidth: UInt64, limit: UInt64
+  ) -> Instant? {
+    let begins = max(time, links.links[number].freeAt)
+    let (waiting, overflows) = (begins - time).amount(perSecond: bandwidth).addingReportingOverflow(UInt64(size))
+    guard !overflows, waiting <= limit else { return nil }
+    let duration = UInt64(size).multipliedFullWidth(by: 1_000_000_000)
+    let nanoseconds = duration.high >= bandwidth ? UInt64.max : bandwidth.dividingFullWidth(duration).quotient
+    let ends = begins + Nanoseconds(Int64(min(nanoseconds, UInt64(Distribution.longest.count))))
+    links.links[number].freeAt = ends
+    return ends
+  }
+
+  @usableFromInline func recoded(_ message: P.Message) -> P.Message? {
+    var writer = WireWriter()
+    message.encode(into: &writer)
+    precondition(writer.bytes.count == message.wireSize, "a message's size is that of its wire form")
+    var reader = WireReader(writer.bytes)
+    return try? P.Message.decode(from: &reader)
+  }
+
+  // MARK: Arriving
+
+  @inlinable
+  mutating func deliver(_ delivery: consuming Delivery<P.Message>) {
+    let number = Int(delivery.link)
+    if delivery.connection != links.links[number].connection {
+      drop(links.links[number].closeReason, by: links.links[number].closedBy)
+      faults.credit(.messagesCut, fault: links.links[number].closedBy)
+      return
+    }
+    if links.links[number].isHeld {
+      hold(delivery, wasInFlight: true)
+      return
+    }
+    let target = Int(delivery.to)
+    if hasCompanion, !admitted.contains(number, at: now), processes[target].state != .down,
+      !companionAdmits(from: delivery.from, to: target, link: number)
+    {
+      drop(.unauthenticated)
+      if links.links[number].profile.transport == .stream { resetStream(of: delivery) }
+      return
+    }
+    switch processes[target].state {
+    case .up:
+      counts.delivered &+= 1
+      let from = Endpoint(links.links[number].from)
+      let mark = 2 | from.word << 8 &+ delivery.mark
+      let context = delivery.context
+      step(.message(delivery.takeMessage(), from: from), target, context, mark: mark)
+    case .paused, .slow:
+      counts.delivered &+= 1
+      let from = Endpoint(links.links[number].from)
+      let context = delivery.context
+      give(.message(delivery.takeMessage(), from: from), to: target, context, mark: 0)
+    case .down: refuse(delivery)
+    }
+  }
+
+  /// - Parameter fault: the fault that ended the connection of the message; -1 for none.
+  @inlinable
+  mutating func drop(_ reason: DropReason, by fault: Int32 = -1) {
+    counts.dropped[reason.rawValue] &+= 1
+    if recorder.isOn { recordLoss(reason, by: fault) }
+  }
+
+  // MARK: Links
+
+  /// Adds a link on its first use.
+  @usableFromInline mutating func addLink(from: NodeID, to: NodeID) -> Int {
+    links.insert(link(from: from, to: to))
+  }
+
+  /// A link as the active faults make it, without connection.
+  func link(from: NodeID, to: NodeID) -> Link {
+    var link = Link(from: from, to: to, profile: plan.network.profile(from: from, to: to))
+    if faults.someAct {
+      faults.cut(&link)
+      faults.change(&link, plan.network)
+    }
+    return link
+  }
+
+  /// The index of the endpoint's process. Each host currently runs one process.
+  @inlinable
+  func index(of endpoint: Endpoint) -> Int {
+    precondition(
+      endpoint.host.index < processes.count && endpoint.process == 0, "a message to an endpoint that does not exist"
+    )
+    return endpoint.host.index
+  }
+}

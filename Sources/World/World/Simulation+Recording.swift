@@ -1,0 +1,45 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+/// The results of a run.
+extension Simulation {
+  private func history() -> [HistoryEvent] {
+    guard let source = plan.workload?.value.source else {
+      return operations.history(endingAt: now) { operations.chosen[$0]! }
+    }
+    // A closure that captured `self` would look up its generic type for each operation.
+    var history = operations.history(endingAt: now) { [requestChoices] in
+      source.request(number: $0, choices: requestChoices)
+    }
+    (source as? any RestatingSource)?.restate(&history)
+    return history
+  }
+
+  /// All results so far, for reports and files. The simulation does not change and can continue.
+  @usableFromInline package func recording() -> Recording {
+    var recording = Recording(processes: plan.names)
+    recording.history = history()
+    recording.output = output
+    recording.traces = telemetry.traces(endingAt: now)
+    recording.metrics = sampledMetrics
+    recording.messages = counts
+    recording.incidents = incidents
+    recording.faults = faults.records
+    recording.draws = processes.indices.map { index in
+      Recording.Draws(
+        lengths: plan.interface.lengths.indices.map { UInt64(draws[index].counts[$0]) },
+        incarnations: UInt64(processes[index].incarnation),
+        syncs: processes[index].disk.synced)
+    }
+    recording.links = links.links.map { link in
+      Recording.LinkDraws(
+        from: link.from, to: link.to,
+        messages: plan.interface.messageKinds.indices.map { UInt64(link.ordinals[$0]) })
+    }
+    recording.clockDrifts = clocks.map(\.ownDrift)
+    recording.unmadeChoices = unmadeChoices
+    companion?.add(to: &recording, at: now)
+    return recording
+  }
+}

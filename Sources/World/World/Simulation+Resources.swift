@@ -1,0 +1,190 @@
+import FaultlineKernel
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+/// Processor time, memory and its limit, and restarts that other processes ask for.
+extension Simulation {
+  // MARK: Processors
+
+  /// Adds a job. Jobs run one after another, in order of submission.
+  @inlinable
+  mutating func begin(_ work: WorkID, _ demand: Demand, of index: Int) {
+    advanceWork(of: index)
+    resources[index].jobs.append((work, demand.time, demand.memory))
+    if resources[index].load > 0, demand.time > .zero { credit(.workDelayed, on: index) }
+    if resources[index].jobs.count == 1 { rescheduleWork(of: index) }
+    guard demand.memory > 0 else { return }
+    resources[index].held &+= demand.memory
+    rescheduleOutOfMemory(of: index)
+  }
+
+  @inlinable
+  mutating func finishWork(of index: Int) {
+    resources[index].completion = nil
+    advanceWork(of: index)
+    let job = resources[index].jobs.removeFirst()
+    resources[index].held &-= job.memory
+    rescheduleWork(of: index)
+    if job.memory > 0 { rescheduleOutOfMemory(of: index) }
+    give(.workDone(job.id), to: index, nil, mark: plan.digests ? Input<P>.workDone(job.id).mark : 0)
+  }
+
+  /// Accounts for the processor time up to now.
+  @inlinable
+  mutating func advanceWork(of index: Int) {
+    let elapsed = now - resources[index].since
+    guard elapsed > .zero else { return }
+    resources[index].since = now
+    resources[index].loaded = resources[index].loaded + elapsed.share(resources[index].load)
+    guard !resources[index].jobs.isEmpty, processes[index].state != .paused else { return }
+    let done = elapsed.share(HostResources.whole - resources[index].load)
+    resources[index].worked = resources[index].worked + done
+    resources[index].jobs[0].remaining = max(.zero, resources[index].jobs[0].remaining - done)
+  }
+
+  /// Schedules when the first job completes, or cancels this if no job is running.
+  @inlinable
+  mutating func rescheduleWork(of index: Int) {
+    advanceWork(of: index)
+    guard !resources[index].jobs.isEmpty, processes[index].state != .paused else {
+      if let handle = resources[index].completion { queue.cancel(handle) }
+      resources[index].completion = nil
+      return
+    }
+    let time = resources[index].jobs[0].remaining.stretched(over: HostResources.whole - resources[index].load)
+    if let handle = resources[index].completion, queue.rearm(handle, at: now + time) != nil { return }
+    resources[index].completion = queue.push(.work(Int32(truncatingIfNeeded: index)), at: now + time)
+  }
+
+  /// Changes the share of the host's processor that other load takes, in millionths.
+  mutating func changeLoad(of index: Int, to load: UInt64) {
+    let load = min(HostResources.mostLoad, load)
+    guard load != resources[index].load else { return }
+    advanceWork(of: index)
+    resources[index].load = load
+    if load > 0, resources[index].jobs.contains(where: { $0.remaining > .zero }) { credit(.workDelayed, on: index) }
+    rescheduleWork(of: index)
+  }
+
+  // MARK: Memory
+
+  /// Changes the number of bytes per second that the process leaks.
+  mutating func changeLeak(of index: Int, to rate: UInt64) {
+    guard rate != resources[index].leakRate else { return }
+    advanceLeak(of: index)
+    resources[index].leakSince = now
+    resources[index].leakRate = rate
+    rescheduleOutOfMemory(of: index)
+  }
+
+  /// Accounts for the memory leaked up to now.
+  @inlinable
+  mutating func advanceLeak(of index: Int) {
+    let elapsed = now - resources[index].leakSince
+    let rate = resources[index].leakRate
+    guard rate > 0, elapsed > .zero, processes[index].state != .down else {
+      resources[index].leakSince = now
+      return
+    }
+    let lost = elapsed.amount(perSecond: rate)
+    guard lost > 0 else { return }
+    resources[index].leaked &+= lost
+    // Fractions of a byte are left for the next call, so that the total does not depend on the number of calls.
+    let settled = min(elapsed, Nanoseconds.until(lost, perSecond: rate))
+    resources[index].leakSince = resources[index].leakSince + settled
+    faults.creditLeaks(of: processes[index].endpoint.host, over: settled)
+  }
+
+  @inlinable
+  func memory(of index: Int) -> UInt64 {
+    plan.resources.idle &+ resources[index].held &+ resources[index].retained &+ resources[index].leaked
+  }
+
+  /// Schedules the end of the process for the moment when its memory reaches the limit.
+  @inlinable
+  mutating func rescheduleOutOfMemory(of index: Int) {
+    guard let limit = plan.resources.limit, processes[index].state != .down else { return }
+    advanceLeak(of: index)
+    let used = memory(of: index)
+    var moment: Instant?
+    if used >= limit {
+      moment = now
+    } else if resources[index].leakRate > 0 {
+      moment = now + Nanoseconds.until((limit - used), perSecond: resources[index].leakRate)
+    }
+    guard let moment else {
+      if let handle = resources[index].full { queue.cancel(handle) }
+      resources[index].full = nil
+      return
+    }
+    if let handle = resources[index].full, queue.rearm(handle, at: moment) != nil { return }
+    resources[index].full = queue.push(.outOfMemory(Int32(truncatingIfNeeded: index)), at: moment)
+  }
+
+  @usableFromInline mutating func runOutOfMemory(of index: Int) {
+    resources[index].full = nil
+    advanceLeak(of: index)
+    guard processes[index].state != .down, let limit = plan.resources.limit else { return }
+    guard memory(of: index) >= limit else { return rescheduleOutOfMemory(of: index) }
+    credit(.processesKilled, on: index)
+    restart(index, "out of memory")
+  }
+
+  // MARK: Starts and ends of processes
+
+  /// A process starts. Resets the processor time and the leaked memory that are accounted for.
+  mutating func beginUse(of index: Int) {
+    advanceWork(of: index)
+    (resources[index].worked, resources[index].loaded, resources[index].readAt) = (.zero, .zero, now)
+    (resources[index].leaked, resources[index].leakSince) = (0, now)
+    if resources[index].leakRate > 0 { rescheduleOutOfMemory(of: index) }
+  }
+
+  /// The process has ended. Its jobs are lost, and its memory is free again.
+  mutating func loseWork(of index: Int) {
+    resources[index].jobs.removeAll()
+    (resources[index].held, resources[index].retained, resources[index].leaked) = (0, 0, 0)
+    rescheduleWork(of: index)
+    if let handle = resources[index].full { queue.cancel(handle) }
+    resources[index].full = nil
+    // Load that belonged to this incarnation ends with it.
+    if resources[index].load > 0 { changeLoad(of: index, to: state(of: processes[index].endpoint.host).load) }
+  }
+
+  // MARK: Readings
+
+  @inlinable
+  mutating func readResources(of index: Int) {
+    advanceWork(of: index)
+    advanceLeak(of: index)
+    let elapsed = now - resources[index].readAt
+    let (own, load) = (resources[index].worked, resources[index].loaded)
+    let reading = ResourceReading(
+      busy: min(HostResources.whole, (own + load).millionths(of: elapsed)), own: own.millionths(of: elapsed),
+      memory: memory(of: index), limit: plan.resources.limit)
+    (resources[index].worked, resources[index].loaded, resources[index].readAt) = (.zero, .zero, now)
+    schedule(.resources(reading), for: index, at: now)
+  }
+
+  // MARK: Restarts that a process asks for
+
+  @usableFromInline mutating func requestRestart(of endpoint: Endpoint, by index: Int) {
+    let target = self.index(of: endpoint)
+    processes[index].orders &+= 1
+    guard target != index else {
+      queue.push(.restart(Int32(target)), at: now)
+      return
+    }
+    guard carries(from: index, to: target) else { return }
+    let profile = plan.network.profile(from: processes[index].endpoint.host, to: endpoint.host)
+    let way = Entities(processes[index].endpoint.word, endpoint.word)
+    let latency = choices.choose(.orderLatency, way, processes[index].orders, from: profile.latency)
+    queue.push(.restart(Int32(target)), at: now + latency)
+  }
+
+  /// A request to restart a process arrives. It has no effect if the process is down.
+  @usableFromInline mutating func restartOnRequest(_ index: Int) {
+    if processes[index].state != .down { restart(index, "restarted") }
+  }
+}

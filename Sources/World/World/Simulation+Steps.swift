@@ -1,0 +1,228 @@
+import FaultlineKernel
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineStorage
+import FaultlineTelemetry
+
+/// Gives one input to one process, and carries out the effects.
+extension Simulation {
+  /// Gives an input to a process, or keeps it while the process is paused or busy. `mark` stands for it in the digest.
+  @inlinable
+  mutating func give(_ input: Input<P>, to index: Int, _ context: TraceContext?, mark: UInt64) {
+    switch processes[index].state {
+    case .down: break
+    case .up: take(input, by: index, context, mark: mark)
+    case .paused:
+      processes[index].backlog.append(.input(input, context))
+      credit(.inputsDelayed, on: index)
+    case .slow: enqueue(.input(input, context), by: index)
+    }
+  }
+
+  @inlinable
+  mutating func take(_ input: Input<P>, by index: Int, _ context: TraceContext?, mark: UInt64) {
+    switch input {
+    case .writeCompleted(let token): finishSync(token, of: index, succeeded: true)
+    case .writeFailed(let token): finishSync(token, of: index, succeeded: false)
+    default: break
+    }
+    step(input, index, context, mark: mark)
+  }
+
+  @inlinable
+  mutating func step(_ input: Input<P>, _ index: Int, _ incoming: TraceContext?, mark: UInt64) {
+    let reading = clocks[index].reading(at: now)
+    var context = StepContext(
+      monotonic: reading, wall: clocks[index].wall(reading), telemetry: telemetry.isOn, choices: choices,
+      process: Entities(processes[index].endpoint.word), draws: draws[index])
+    if telemetry.isOn {
+      context.measures = telemetry.measures
+      context.isTraced = incoming != nil || telemetry.hasOpenSpans(index)
+    }
+    let showsChange = processes[index].step(
+      input, context: &context, effects: &effects, checker: &checker, index: index, at: now)
+    draws[index] = context.draws
+    if !faults.unreadClocks.isEmpty {
+      faults.noteStep(on: processes[index].endpoint.host, readsWall: context.readsWall)
+    }
+    if plan.digests {
+      processes[index].digest.fold(UInt64(bitPattern: reading.nanoseconds), mark)
+      processes[index].digest.fold(UInt64(bitPattern: context.shownWall.nanoseconds), context.drawn)
+    }
+    if telemetry.isOn, !effects.telemetry.isEmpty {
+      telemetry.take(effects.telemetry, of: index, incoming, at: now)
+    }
+    if recorder.keepsTrace { recorder.touch(index) }
+    if !effects.items.isEmpty { carryOutEffects(of: index) }
+    if telemetry.isOn, context.isTraced || !effects.telemetry.isEmpty {
+      telemetry.endStep()
+      effects.telemetry.removeAll(keepingCapacity: true)
+    }
+    if showsChange { statusChanges &+= 1 }
+    if showsChange, faults.someWait { resolveWaitingFaults() }
+  }
+
+  @inlinable
+  mutating func carryOutEffects(of index: Int) {
+    let incarnation = processes[index].incarnation
+    while let effect = effects.items.popFirst() {
+      carryOut(consume effect, of: index)
+      // A process that has exited has no further effects.
+      if processes[index].incarnation != incarnation { effects.items.removeAll() }
+    }
+  }
+
+  @inlinable
+  mutating func carryOut(_ effect: consuming Effect<P>, of index: Int) {
+    if recorder.isOn { record(effect, of: index) }
+    switch effect {
+    case .send(let message, let to, let after, let span):
+      let mark = plan.digests ? message.mark : 0
+      foldEffect(index, 1 | to.word << 8, mark)
+      let context = telemetry.isOn ? span.flatMap { telemetry.context(of: $0, in: index) } : nil
+      send(message, from: index, to: to, after: after, mark: mark, context)
+    case .setTimer(let timer, let after):
+      foldEffect(index, 2 | UInt64(timer.rawValue) << 8, UInt64(bitPattern: after.count))
+      precondition(after >= .zero, "a timer is set for later")
+      setTimer(timer, of: index, after: after)
+    case .cancelTimer(let timer):
+      foldEffect(index, 3, UInt64(timer.rawValue))
+      cancelTimer(timer, of: index)
+    case .append(let record, let file):
+      foldEffect(index, 4 | UInt64(file.rawValue) << 8, plan.digests ? record.mark : 0)
+      processes[index].disk.journal.pending.append(.append(consume record, file))
+      occupyDisk(of: index)
+    case .truncate(let file, let keeping):
+      foldEffect(index, 5 | UInt64(file.rawValue) << 8, UInt64(keeping))
+      processes[index].disk.journal.pending.append(.truncate(file, keeping: keeping))
+      occupyDisk(of: index)
+    case .discard(let file, let position):
+      foldEffect(index, 13 | UInt64(file.rawValue) << 8, UInt64(position))
+      processes[index].disk.journal.pending.append(.discard(file, before: position))
+      occupyDisk(of: index)
+    case .replace(let file, let record):
+      foldEffect(index, 6 | UInt64(file.rawValue) << 8, plan.digests ? record.mark : 0)
+      processes[index].disk.journal.pending.append(.replace(file, record))
+      occupyDisk(of: index)
+    case .sync(let token, let directory):
+      foldEffect(index, directory ? 7 | 1 << 8 : 7, token.rawValue)
+      beginSync(token, directory: directory, of: index)
+    case .begin(let request, let operation): begin(operation.value, request.rawValue, by: index)
+    case .output(let line, let isHighlighted): write(line, isHighlighted: isHighlighted, by: index)
+    case .reply(let request, let response):
+      foldEffect(index, 8, request.rawValue)
+      finish(request, response, of: index)
+    case .exit(let reason):
+      foldEffect(index, 9, 0)
+      incidents.exits += 1
+      restart(index, reason)
+    case .work(let work, let demand):
+      foldEffect(index, 10, work.rawValue)
+      begin(work, demand, of: index)
+    case .retain(let bytes):
+      foldEffect(index, 14, bytes)
+      resources[index].retained = bytes
+      rescheduleOutOfMemory(of: index)
+    case .readResources:
+      foldEffect(index, 11, 0)
+      readResources(of: index)
+    case .restart(let endpoint):
+      foldEffect(index, 12, endpoint.word)
+      requestRestart(of: endpoint, by: index)
+    }
+  }
+
+  @usableFromInline mutating func write(_ line: String, isHighlighted: Bool, by index: Int) {
+    if plan.digests { processes[index].digest.fold(bytes: Array(line.utf8)) }
+    output.append(line, of: index, at: now, isHighlighted: isHighlighted)
+  }
+
+  @inlinable
+  @inline(__always)
+  mutating func foldEffect(_ index: Int, _ what: UInt64, _ detail: UInt64) {
+    if plan.digests { processes[index].digest.fold(what, detail) }
+  }
+
+  // MARK: Timers
+
+  @inlinable
+  mutating func setTimer(_ timer: TimerID, of index: Int, at time: Instant) {
+    let place = index &* StepLimits.timers &+ Int(timer.rawValue)
+    if slowProcesses > 0 { forgetWaiting(timer, of: index) }
+    if let handle = timers[place], queue.rearm(handle, at: time) != nil { return }
+    timers[place] = queue.push(.timer(Int32(truncatingIfNeeded: index), timer), at: time)
+  }
+
+  @inlinable
+  mutating func cancelTimer(_ timer: TimerID, of index: Int) {
+    let place = index &* StepLimits.timers &+ Int(timer.rawValue)
+    if let handle = timers[place] { queue.cancel(handle) }
+    timers[place] = nil
+    if !frozenTimers.isEmpty { cancelFrozenTimer(timer, of: index) }
+    if slowProcesses > 0 { forgetWaiting(timer, of: index) }
+  }
+
+  @inlinable
+  mutating func fire(_ timer: TimerID, of index: Int) {
+    timers[index &* StepLimits.timers &+ Int(timer.rawValue)] = nil
+    switch processes[index].state {
+    case .paused:
+      processes[index].backlog.append(.timer(timer))
+      credit(.inputsDelayed, on: index)
+    case .slow: enqueue(.timer(timer), by: index)
+    case .up, .down: step(.timerFired(timer), index, nil, mark: 3 | UInt64(timer.rawValue) << 8)
+    }
+  }
+}
+
+extension ProgramInput {
+  /// The kind and content of this input, for the process's digest. Hot paths compute the same number themselves.
+  @usableFromInline var mark: UInt64 {
+    switch self {
+    case .started(let recovered): return 1 | recovered.restarts << 8
+    case .message(let message, let from): return 2 | from.word << 8 &+ message.mark
+    case .timerFired(let timer): return 3 | UInt64(timer.rawValue) << 8
+    case .writeCompleted(let token): return 4 | token.rawValue << 8
+    case .writeFailed(let token): return 5 | token.rawValue << 8
+    case .connectionClosed(let peer): return 6 | peer.word << 8
+    case .undelivered(let message, let to): return 11 | to.word << 8 &+ message.mark
+    case .request(let number, let request): return Self.mark(of: request, number.rawValue)
+    case .workDone(let work): return 8 | work.rawValue << 8
+    case .resources(let reading):
+      var digest = Digest()
+      digest.fold(reading.busy, reading.own)
+      digest.fold(reading.memory, reading.limit ?? .max)
+      return 9 | digest.words.low << 8
+    case .admin(let command):
+      var digest = Digest()
+      command.fold(into: &digest)
+      return 10 | digest.words.low << 8
+    }
+  }
+
+  @inlinable
+  static func mark(of request: Request, _ number: UInt64) -> UInt64 {
+    var digest = Digest()
+    request.fold(into: &digest)
+    return 7 | number << 8 &+ digest.words.low
+  }
+}
+
+extension WireMessage {
+  @inlinable
+  var mark: UInt64 {
+    var digest = Digest()
+    digest.fold(UInt64(kind))
+    fold(into: &digest)
+    return digest.words.low
+  }
+}
+
+extension StoredRecord {
+  @inlinable
+  var mark: UInt64 {
+    var digest = Digest()
+    fold(into: &digest)
+    return digest.words.low
+  }
+}

@@ -1,0 +1,112 @@
+import FaultlineKernel
+import FaultlineNode
+import FaultlinePrimitives
+
+/// Client requests: when they are made, by which process, and how they end.
+extension Simulation {
+  mutating func scheduleWorkload() {
+    guard let workload = plan.workload?.value else { return }
+    for (place, time) in workload.finalReads.enumerated() {
+      queue.push(.arrival(RequestID.firstFinal + UInt64(place)), at: time)
+    }
+    switch workload.pacing {
+    case .rate: scheduleArrival(0, after: workload.start, Boxed(workload))
+    case .think(_, let inFlight):
+      operations.turns = Array(repeating: 0, count: workload.targets.count)
+      for _ in 0..<inFlight {
+        for target in workload.targets { queue.push(.turn(Int32(target), incarnation: 0), at: workload.start) }
+      }
+    case .scattered(let count):
+      for number in 0..<count {
+        let length = UInt64((workload.stop - workload.start).count)
+        let moment = choices.choose(.arrivalMoment, Entities(number), 0, below: length)
+        queue.push(.arrival(number), at: workload.start + Nanoseconds(Int64(moment)))
+      }
+    }
+  }
+
+  @inlinable
+  mutating func scheduleArrival(_ number: UInt64, after time: Instant, _ workload: Boxed<Arrivals<P.Requests>>) {
+    guard case .rate(let rate) = workload.value.pacing else { return }
+    let mean = Nanoseconds(Int64(clamping: 1_000_000_000_000 / rate))
+    let interval = choices.choose(
+      .arrivalInterval, Entities(number), 0, from: .exponential(minimum: .zero, mean: mean))
+    let at = time + interval
+    if at < workload.value.stop { queue.push(.arrival(number), at: at) }
+  }
+
+  @inlinable
+  mutating func arrive(_ number: UInt64) {
+    guard let workload = plan.workload else { return }
+    if number < RequestID.firstFinal {
+      operations.arrivals = number &+ 1
+      if workload.value.goesOn(from: number + 1) { scheduleArrival(number + 1, after: now, workload) }
+    }
+    guard workload.value.makes(number) else { return }
+    let targets = workload.value.targets
+    let live = targets.count - down.count(where: targets.contains)
+    guard live > 0 else { return }
+    var target = targets.lowerBound + Int(choices.choose(.arrivalTarget, Entities(number), 0, below: UInt64(live)))
+    // Each target that is down, up to the chosen one, moves the choice up by one.
+    for index in down where index >= targets.lowerBound && index <= target { target += 1 }
+    invoke(number, at: target, workload)
+  }
+
+  /// A client makes its next request. Its number combines those of the turn and of the client, and is unique.
+  @inlinable
+  mutating func takeTurn(_ index: Int) {
+    guard let workload = plan.workload, now < workload.value.stop, processes[index].state != .down else { return }
+    let client = index - workload.value.targets.lowerBound
+    let number = operations.turns[client] * UInt64(workload.value.targets.count) + UInt64(client)
+    operations.turns[client] += 1
+    guard workload.value.makes(number) else {
+      if case .think(let pause, _) = workload.value.pacing, workload.value.goesOn(from: number) {
+        scheduleTurn(of: index, after: pause)
+      }
+      return
+    }
+    invoke(number, at: index, workload)
+  }
+
+  @inlinable
+  mutating func invoke(_ number: UInt64, at index: Int, _ workload: Boxed<Arrivals<P.Requests>>) {
+    let request = workload.value.source.request(number: number, choices: requestChoices)
+    operations.invoke(number, by: index, at: now)
+    if telemetry.isOn { telemetry.invoke(number, request.name, by: index, at: now) }
+    if recorder.keepsTrace { recorder.beginOperation(number) }
+    let mark = plan.digests ? ProgramInput<P.Message, P.Record, P.Request>.mark(of: request, number) : 0
+    give(.request(RequestID(number), consume request), to: index, nil, mark: mark)
+  }
+
+  /// A client begins an operation that it has chosen itself.
+  @usableFromInline mutating func begin(_ operation: Operation, _ number: UInt64, by index: Int) {
+    precondition(plan.workload == nil, "requests are either generated or chosen by clients")
+    let earlier = operations.chosen.updateValue(operation, forKey: number)
+    precondition(earlier == nil, "each operation has a number of its own")
+    foldEffect(index, 15, number)
+    operations.invoke(number, by: index, at: now)
+    if telemetry.isOn { telemetry.invoke(number, operation.name, by: index, at: now) }
+    if recorder.keepsTrace { recorder.beginOperation(number) }
+  }
+
+  @inlinable
+  mutating func finish(_ request: RequestID, _ response: P.Response, of index: Int) {
+    operations.answer(request.rawValue, response, at: now)
+    if telemetry.isOn { telemetry.answer(request.rawValue, response.kind, of: index, at: now) }
+    if plan.digests {
+      var digest = Digest()
+      response.fold(into: &digest)
+      processes[index].digest.fold(digest)
+    }
+    if case .think(let pause, _)? = plan.workload?.value.pacing { scheduleTurn(of: index, after: pause) }
+  }
+
+  @inlinable
+  mutating func scheduleTurn(of index: Int, after pause: Nanoseconds) {
+    guard let workload = plan.workload, workload.value.targets.contains(index) else { return }
+    let at = max(now + pause, workload.value.start)
+    if at < workload.value.stop {
+      queue.push(.turn(Int32(index), incarnation: processes[index].incarnation), at: at)
+    }
+  }
+}

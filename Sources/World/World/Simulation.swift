@@ -1,0 +1,239 @@
+import FaultlineKernel
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineStorage
+import FaultlineTelemetry
+
+/// A simulated cluster: programs, hosts, network, faults, workload and checker on one virtual clock.
+///
+/// It is a plain value, and a copy of it is a fork (`fork()`). Copies share no mutable state, and reach the same digest
+/// if both continue without changes from outside.
+@usableFromInline package struct Simulation<P: Program, J: Checker>: Sendable where J.Watched == P {
+  @usableFromInline package let plan: SimulationPlan<P>
+  @usableFromInline package internal(set) var now = Instant.zero
+  @usableFromInline package internal(set) var events: UInt64 = 0
+  @usableFromInline package internal(set) var checker: J
+  @usableFromInline var processes: ContiguousArray<Process<P>>
+  /// The pending timers by process and timer. They are stored outside of `processes`, like the draws, because reading
+  /// an inline array in an element of an array copies the whole element.
+  @usableFromInline var timers: ContiguousArray<EventHandle?>
+  /// By process. Kept across crashes.
+  @usableFromInline var draws: ContiguousArray<DrawCounters>
+  /// By host.
+  @usableFromInline var clocks: ContiguousArray<HostClock>
+  @usableFromInline var frozenTimers: ContiguousArray<FrozenTimer> = []
+  @usableFromInline var resources: ContiguousArray<HostResources>
+  /// The disk profiles under all active faults, by host.
+  @usableFromInline var disks: ContiguousArray<DiskProfile>
+  @usableFromInline var queue = EventQueue<Event<P>>()
+  @usableFromInline var scheduler: Scheduler
+  @usableFromInline var choices: Choices
+  /// The random choices of the workload. They depend on the plan's seed only, even after `reseed`.
+  @usableFromInline let requestChoices: Choices
+  @usableFromInline var links = LinkTable()
+  /// Messages that wait on held links, in the order in which they were held.
+  @usableFromInline var heldDeliveries: ContiguousArray<HeldDelivery<P.Message>> = []
+  /// Syncs that ended while their disk stalled.
+  @usableFromInline var stalledSyncs:
+    ContiguousArray<(process: Int32, incarnation: UInt32, token: WriteToken, outcome: SyncOutcome)> = []
+  @usableFromInline var counts = MessageCounts()
+  @usableFromInline var incidents = IncidentCounts()
+  @usableFromInline var faults: FaultTracker
+  /// Whether each process belongs to the healed core. Empty before the core heals, and if all nodes heal.
+  @usableFromInline var core: ContiguousArray<Bool> = []
+  @usableFromInline var operations = OperationHistory<P>()
+  @usableFromInline var telemetry: TelemetryRecorder
+  @usableFromInline var recorder: TraceRecorder
+  /// The indices of the processes that are down, in ascending order. Each request asks for them, and must not read all processes.
+  @usableFromInline var down: ContiguousArray<Int>
+  /// The number of processes that a fault makes slow.
+  @usableFromInline var slowProcesses = 0
+  @usableFromInline var nextSample: Instant
+  @usableFromInline var rolling = Digest()
+  /// The number of events since virtual time last advanced.
+  @usableFromInline var sinceTimeMoved: UInt64 = 0
+  /// A buffer that is reused in every step.
+  @usableFromInline var effects = Effects<P>()
+  package internal(set) var companion: (any Companion)?
+  /// These are read for each event, which must not copy the companion.
+  @usableFromInline var hasCompanion = false, companionIsViolated = false
+  /// The event at which the companion runs next.
+  var companionEvent: EventHandle?
+  @usableFromInline var admitted = AdmittedLinks()
+  /// The number of steps that have changed the status of their process.
+  @usableFromInline var statusChanges: UInt64 = 0
+  package internal(set) var output = ProcessOutput()
+
+  @usableFromInline package init(_ plan: SimulationPlan<P>, checker: J) {
+    self.plan = plan
+    self.checker = checker
+    let choices = Choices(seed: plan.seed, fixed: plan.choices.map(\.fixed))
+    self.choices = choices
+    requestChoices = choices
+    disks = ContiguousArray(plan.disks)
+    resources = ContiguousArray(repeating: HostResources(), count: plan.programs.count)
+    clocks = Self.clocks(plan, choices)
+    scheduler = plan.schedule.scheduler(shufflesTies: plan.shufflesTies, over: plan.duration, choices)
+    processes = ContiguousArray(
+      plan.programs.enumerated().map { Process(endpoint: Endpoint(NodeID(UInt32($0.offset))), program: $0.element) }
+    )
+    for (index, files) in plan.disksHold.enumerated() { processes[index].disk = ProcessDisk(holding: files) }
+    down = ContiguousArray(plan.programs.indices)
+    timers = ContiguousArray(repeating: nil, count: processes.count * StepLimits.timers)
+    draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
+    faults = FaultTracker(plan.faults)
+    telemetry = TelemetryRecorder(plan.telemetry, names: plan.names, choices)
+    recorder = TraceRecorder(plan)
+    nextSample = plan.telemetry.sampling == nil ? .never : .zero
+    rolling.fold(plan.seed, UInt64(plan.programs.count))
+    for index in processes.indices { queue.push(.start(Int32(index), incarnation: 0), at: .zero) }
+    scheduleWorkload()
+    if !plan.isCompanion { scheduleFaults() }
+    if case .core(let moment) = plan.healing { queue.push(.heal, at: moment) }
+  }
+
+  /// An independent copy that continues exactly as this simulation would.
+  @inlinable
+  package func fork() -> Simulation { self }
+
+  /// Makes all further random choices from another seed, except those of the workload.
+  package mutating func reseed(_ seed: UInt64) {
+    choices = Choices(seed: seed, fixed: plan.choices.map(\.fixed))
+    scheduler.draw(from: choices)
+    companion?.reseed(seed)
+  }
+
+  /// The digest of all events so far.
+  @usableFromInline package var digest: Digest {
+    var digest = rolling
+    // Read in place, because a process is large and would be copied.
+    processes.withUnsafeBufferPointer { processes in
+      for index in processes.indices { digest.fold(processes[index].digest) }
+    }
+    if let companion { digest.fold(companion.digest) }
+    return digest
+  }
+
+  @usableFromInline package func program(_ index: Int) -> P { processes[index].program }
+
+  @usableFromInline package func isUp(_ index: Int) -> Bool { processes[index].state != .down }
+
+  /// Changes the state of a process that may be down before or after.
+  mutating func setState(of index: Int, to state: ProcessState) {
+    let place = down.indices.partitioningIndex { down[$0] >= index }
+    if !isUp(index) { down.remove(at: place) }
+    if state == .down { down.insert(index, at: place) }
+    processes[index].state = state
+  }
+}
+
+// MARK: - Running
+
+@usableFromInline package enum StopReason: Hashable, Sendable {
+  case reached
+  case violation
+  /// The maximum number of events was reached.
+  case budget
+  /// Virtual time no longer advances: too many events have happened at one moment.
+  case stall
+}
+
+extension Simulation {
+  /// The maximum number of events at one moment.
+  @inlinable
+  package var stallLimit: UInt64 { max(1_000_000, 10_000 * UInt64(processes.count)) }
+
+  /// Runs until `time`, including the events at that moment, or until a violation, a stall or the maximum number of
+  /// events (`budget`) stops the run earlier.
+  @inlinable
+  package mutating func run(until time: Instant, budget: UInt64 = .max) -> StopReason {
+    var left = budget
+    let stallLimit = stallLimit
+    while left > 0 {
+      guard case (let moment, let sequence, let event)? = scheduler.next(from: &queue, notAfter: time) else {
+        if nextSample <= time { sample(upTo: time) }
+        now = max(now, time)
+        return .reached
+      }
+      left &-= 1
+      if moment > now {
+        if nextSample < moment { sample(upTo: moment - Nanoseconds(1)) }
+        now = moment
+        sinceTimeMoved = 0
+      }
+      sinceTimeMoved &+= 1
+      if sinceTimeMoved > stallLimit { return .stall }
+      events &+= 1
+      if isLarge { prefetch() }
+      if recorder.isOn { recordBegin(of: event) }
+      perform(consume event, sequence: sequence)
+      if recorder.isOn { recordEnd() }
+      if checker.isViolated || companionIsViolated, plan.stopsAtViolation { return .violation }
+    }
+    return .budget
+  }
+
+  @inlinable
+  mutating func perform(_ event: consuming Event<P>, sequence: UInt64) {
+    switch event {
+    case .delivery(let delivery):
+      foldEvent(sequence, 0, UInt64(delivery.from) << 32 | UInt64(delivery.to), delivery.mark)
+      deliver(delivery)
+    case .timer(let process, let timer):
+      foldEvent(sequence, 1, UInt64(process), UInt64(timer.rawValue))
+      fire(timer, of: Int(process))
+    case .sync(let process, let incarnation, let token, let outcome):
+      foldEvent(
+        sequence, 2, UInt64(process) << 32 | UInt64(incarnation), token.rawValue << 2 | UInt64(outcome.rawValue))
+      endSync(token, of: Int(process), incarnation: incarnation, outcome)
+    case .start(let process, let incarnation):
+      foldEvent(sequence, 3, UInt64(process), UInt64(incarnation))
+      if processes[Int(process)].incarnation == incarnation { start(Int(process)) }
+    case .input(let process, let incarnation, let input, let context):
+      foldEvent(sequence, 4, UInt64(process), UInt64(incarnation))
+      guard processes[Int(process)].incarnation == incarnation else { return }
+      give(input, to: Int(process), context, mark: plan.digests ? input.mark : 0)
+    case .arrival(let number):
+      foldEvent(sequence, 5, number, 0)
+      arrive(number)
+    case .turn(let process, let incarnation):
+      foldEvent(sequence, 6, UInt64(process), UInt64(incarnation))
+      if processes[Int(process)].incarnation == incarnation { takeTurn(Int(process)) }
+    case .ready(let process, let incarnation):
+      foldEvent(sequence, 9, UInt64(process), UInt64(incarnation))
+      if processes[Int(process)].incarnation == incarnation { becomeReady(Int(process)) }
+    case .faultBegins(let fault, let occurrence):
+      foldEvent(sequence, 7, UInt64(fault), UInt64(occurrence))
+      beginFault(Int(fault), occurrence: occurrence)
+    case .faultEnds(let occurrence):
+      foldEvent(sequence, 8, UInt64(occurrence), 0)
+      endFault(occurrence)
+    case .faultPhaseEnds(let occurrence):
+      foldEvent(sequence, 10, UInt64(occurrence), 0)
+      endPhase(of: occurrence)
+    case .heal:
+      foldEvent(sequence, 11, 0, 0)
+      healCore()
+    case .work(let process):
+      foldEvent(sequence, 12, UInt64(process), 0)
+      finishWork(of: Int(process))
+    case .outOfMemory(let process):
+      foldEvent(sequence, 13, UInt64(process), 0)
+      runOutOfMemory(of: Int(process))
+    case .restart(let process):
+      foldEvent(sequence, 14, UInt64(process), 0)
+      restartOnRequest(Int(process))
+    case .companion:
+      foldEvent(sequence, 15, 0, 0)
+      runCompanion()
+    }
+  }
+
+  @inlinable
+  @inline(__always)
+  mutating func foldEvent(_ sequence: UInt64, _ kind: UInt64, _ ends: UInt64, _ detail: UInt64) {
+    guard plan.digests else { return }
+    rolling.fold(UInt64(bitPattern: now.nanoseconds), sequence << 8 | kind)
+    rolling.fold(ends, detail)
+  }
+}

@@ -1,4 +1,0 @@
-import Experiments
-
-FreedMemory.keepForNextRun()
-Options.main()

@@ -1,0 +1,16 @@
+import FaultlineExperiments
+import Testing
+
+@Suite("Child processes")
+struct ChildProcessTests {
+  @Test("Waiting for a silent child is no busy loop")
+  func waiting() throws {
+    let child = try ChildProcess(["/bin/sleep", "0.5"], errors: .output)
+    var wakeups = 0
+    let output = child.rest {
+      wakeups += 1
+      return false
+    }
+    #expect(output.isEmpty && child.wait().status == 0 && wakeups < 1_000)
+  }
+}

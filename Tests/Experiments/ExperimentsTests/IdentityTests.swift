@@ -1,0 +1,180 @@
+import FaultlineExperiments
+import FaultlineIdentity
+import FaultlineIdentityProgram
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+import Testing
+
+@Suite("Authenticated links")
+struct AuthenticatedLinkTests {
+  private func run(_ name: String, _ first: (String, String), _ second: (String, String) = ("seed", "1")) throws
+    -> RunResult
+  {
+    try Run(Shelf.read("identity/\(name).yaml", first, second), telemetry: .off).perform()
+  }
+
+  /// A verifier that overlooks one rule.
+  private struct Careless: CompanionSettings, SVIDVerifier {
+    static var keys: Section<Self> { preconditionFailure("it is never read from a file") }
+    static var faults: [any Fault.Type] { IdentitySettings.faults }
+    static var measures: [Scenario.Measure] { IdentitySettings.measures }
+
+    let settings: IdentitySettings
+    let overlooked: Refusal.Rule
+    var hosts: [String] { settings.hosts }
+    var obstacle: String? { nil }
+
+    func companion(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan, logs: Bool)
+      -> any MeasuredCompanion
+    {
+      settings.companion(scenario, seed: seed, telemetry, logs: logs, verifier: self)
+    }
+
+    func brokenRule(
+      of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
+      _ mode: RevocationMode, at now: UnixTime
+    ) -> Refusal.Rule? {
+      let rule = SymbolicVerifier().brokenRule(of: svid, expecting: subject, roots: roots, statement, mode, at: now)
+      return rule == overlooked ? nil : rule
+    }
+  }
+
+  @Test(
+    "A verifier that overlooks a rule fails a scenario",
+    arguments: [
+      (Refusal.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
+      (.signature, "foreign-authority"),
+      (.unexpectedID, "stolen-key-elsewhere"), (.revoked, "revoked-leader"), (.revocationUnknown, "stolen-key"),
+    ])
+  func careless(rule: Refusal.Rule, name: String) throws {
+    var scenario = try Shelf.read("identity/\(name).yaml")
+    scenario.identity = .init(
+      Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
+    let result = try Run(scenario, telemetry: .off).perform()
+    #expect(result.verdict == .violation)
+    #expect(
+      result.violations.first?.invariant
+        == (rule == .revoked || rule == .revocationUnknown ? "withdrawn-trust-ends" : "authenticated-messages"))
+  }
+
+  @Test(
+    "The general hunts find a verifier that goes on trusting a retired root, a revoked SVID or an outdated statement",
+    arguments: [
+      (Refusal.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"), (.revoked, "ocsp"),
+      (.revocationUnknown, "crl"), (.revocationUnknown, "stapled"),
+    ])
+  func withdrawn(rule: Refusal.Rule, hunt: String) throws {
+    var scenario = try Shelf.read("hunt-identity/\(hunt).yaml")
+    scenario.identity = .init(
+      Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
+    #expect(
+      try (1...40).contains { seed in
+        try Run(scenario, seed: seed, telemetry: .off).perform().violations.first?.invariant
+          == "withdrawn-trust-ends"
+      })
+  }
+
+  @Test(
+    "No node loses service whenever an outage begins, with clocks exactly ten minutes apart",
+    arguments: ["n1", "[n1, spire1, spire2, spire3]"], ["10m", "-10m"])
+  func worstSkew(hosts: String, step: String) throws {
+    func refused(renewingAt share: String) throws -> Double {
+      try stride(from: 40, to: 76, by: 4).reduce(0) { sum, minute in
+        let faults =
+          "[{at: 1s, clock: {nodes: \(hosts), step: \(step)}}, {at: \(minute)m, for: 1799s, crash: [spire1, spire2, spire3]}]"
+        let identity = "{backdate: 10m, jitter: 0%, renew_at: \(share)}"
+        return sum
+          + (try run("root-overlap", ("faults", faults), ("identity", identity)).greatest("wrongly_refused"))
+      }
+    }
+    #expect(try refused(renewingAt: "40%") == 0)
+    #expect(try refused(renewingAt: "50%") > 0)
+  }
+
+  @Test(
+    "A node that has missed a root's rotation stays locked out without each part of the remedy",
+    arguments: [("loop", "false"), ("rebootstrap", "false"), ("attestation", "join_token")])
+  func remedy(key: String, value: String) throws {
+    #expect(try run("root-rotation-partitioned", ("identity.\(key)", value)).greatest("lockout_time") > 3_600e9)
+  }
+
+  @Test("A renewal that waits behind that of the agent's own SVID is measured")
+  func waitingRenewal() throws {
+    #expect(try run("authority-down", ("ties", "sequence"), ("seed", "35")).greatest("renewal_time") > 120e9)
+  }
+
+  @Test("Jitter keeps the agents from renewing at once")
+  func jitter() throws {
+    #expect(
+      try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m, jitter: 0%}")).greatest(
+        "renewal_peak") > 100)
+    #expect(
+      try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m}")).greatest("renewal_peak") < 12)
+  }
+
+  @Test("An order that no server commits has no effect")
+  func lostOrder() throws {
+    let faults = "[{at: 1m, for: 2m, crash: [spire1, spire2, spire3]}, {at: 2m, revoke: {nodes: n1}}]"
+    #expect(try run("root-overlap", ("faults", faults)).verdict == .inconclusive)
+  }
+
+  @Test(
+    "A host that restarts during an outage has service only if it has stored its SVID", arguments: [true, false])
+  func restart(stores: Bool) throws {
+    let faults = "[{at: 1m, for: 5m, crash: [spire1, spire2, spire3]}, {at: 2m, restart: n1}]"
+    #expect(
+      try
+        (run("root-overlap", ("faults", faults), ("identity.store_svids", "\(stores)")).greatest("wrongly_refused")
+        == 0) == stores)
+  }
+
+  @Test("Agents back off if the servers refuse the SVIDs that they have just issued")
+  func serversBeforeTheirRoot() throws {
+    let result = try run(
+      "root-overlap", ("faults", "[{at: 1s, clock: {nodes: [spire1, spire2, spire3], step: -5m}}]"))
+    #expect(try result.events < run("root-overlap", ("faults", "[]")).events * 3 / 2)
+  }
+
+  @Test("A stolen key that is never revoked is exposed until its SVID expires")
+  func theft() throws {
+    let result = try run("root-overlap", ("faults", "[{at: 10m, for: 1h, impersonate: {nodes: n2, with: key}}]"))
+    #expect((2_980e9...3_001e9).contains(result.greatest("exposure_time")))
+  }
+
+  @Test(
+    "A fault that cannot act on a server is refused",
+    arguments: [
+      "wipe: spire1", "renew: spire1", "transfer_leadership: spire1",
+      "rolling_restart: {nodes: [spire1], each: 1s, between: 1s}",
+    ])
+  func wrongHost(fault: String) {
+    let error = #expect(throws: (any Error).self) {
+      try Shelf.read("identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
+    }
+    #expect(error.map { "\($0)" }?.contains("cannot act on 'spire1'") == true)
+  }
+
+  @Test(
+    "Encoding the messages changes nothing",
+    arguments: ["stolen-key", "revoked-leader", "root-rotation-partitioned"])
+  func wire(name: String) throws {
+    #expect(try run(name, ("network.codec", "wire")).digest == run(name, ("seed", "1")).digest)
+  }
+
+  @Test(
+    "Without faults of identity, a program does what it does without `identity`",
+    arguments: ["raft/leader-crash", "crdt/restarts", "mesh/heal-crash", "gossip/spread"])
+  func anyProgram(name: String) throws {
+    let plain = try Run(Shelf.read("\(name).yaml"), telemetry: .off).perform()
+    let authenticated = try Run(Shelf.read("\(name).yaml", ("identity", "{}")), telemetry: .off).perform()
+    #expect(authenticated.recording.history == plain.recording.history && authenticated.verdict == .pass)
+  }
+}
+
+extension RunResult {
+  fileprivate func greatest(_ measure: String) -> Double {
+    figures.first { $0.measure.name == measure }?.values.last ?? .nan
+  }
+}

@@ -1,0 +1,107 @@
+import FaultlineExperiments
+import Foundation
+import Testing
+
+@Suite("Run store")
+struct StoreTests {
+  /// Runs `body` with a temporary folder, which is removed afterward.
+  static func within(_ body: (String) throws -> Void) throws {
+    let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { try? FileManager.default.removeItem(atPath: folder) }
+    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    try body(folder)
+  }
+
+  static let digest = "0123456789abcdef0123456789abcdef"
+
+  @Test("A run's folder is named after its scenario, seed and digest, and no other files are left")
+  func writes() throws {
+    try Self.within { root in
+      let store = RunStore(root: root)
+      try store.prepare()
+      let place = try store.write(
+        [.init("summary.json", Array("{}".utf8)), .init("history.jsonl", [])], scenario: "s", seed: 7,
+        digest: Self.digest)
+      #expect(place == "\(root)/s/7-01234567")
+      #expect(
+        try FileManager.default.contentsOfDirectory(atPath: place).sorted() == ["history.jsonl", "summary.json"])
+      #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
+    }
+  }
+
+  @Test("Storing the same run again replaces its files and keeps unrelated files")
+  func replaces() throws {
+    try Self.within { root in
+      let store = RunStore(root: root)
+      try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(root)/notes.txt"))
+      _ = try store.write([.init("ledger.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
+      let place = try store.write([.init("ledger.json.gz", [2])], scenario: "s", seed: 7, digest: Self.digest)
+      #expect(try FileManager.default.contentsOfDirectory(atPath: place) == ["ledger.json.gz"])
+      #expect(FileManager.default.contents(atPath: "\(root)/notes.txt") == Data("mine".utf8))
+    }
+  }
+
+  @Test("Files that users added to a run's folder are kept if the run is stored again")
+  func keepsOthers() throws {
+    try Self.within { root in
+      let (store, manager) = (RunStore(root: root), FileManager.default)
+      let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
+      try manager.createDirectory(atPath: "\(place)/mine/deep", withIntermediateDirectories: true)
+      for path in ["smallest.yaml", "notes.txt", "mine/deep/a"] {
+        try Data(path.utf8).write(to: URL(fileURLWithPath: "\(place)/\(path)"))
+      }
+      try manager.createSymbolicLink(atPath: "\(place)/link", withDestinationPath: "nowhere")
+      _ = try store.write([.init("summary.json", [2])], scenario: "s", seed: 7, digest: Self.digest)
+      for path in ["smallest.yaml", "notes.txt", "mine/deep/a"] {
+        #expect(manager.contents(atPath: "\(place)/\(path)") == Data(path.utf8))
+      }
+      #expect(try manager.destinationOfSymbolicLink(atPath: "\(place)/link") == "nowhere")
+      #expect(manager.contents(atPath: "\(place)/summary.json") == Data([2]))
+      #expect(try manager.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
+    }
+  }
+
+  @Test("A run that a killed process had moved aside is restored")
+  func movedAside() throws {
+    try Self.within { root in
+      let (store, manager) = (RunStore(root: root), FileManager.default)
+      let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
+      try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(place)/notes.txt"))
+      try manager.moveItem(atPath: place, toPath: "\(root)/s/.7-01234567.old")
+      _ = try store.write([.init("summary.json", [2])], scenario: "s", seed: 7, digest: Self.digest)
+      #expect(manager.contents(atPath: "\(place)/notes.txt") == Data("mine".utf8))
+      #expect(try manager.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
+    }
+  }
+
+  @Test("A symbolic link at a run's path is replaced, not followed")
+  func symbolicLink() throws {
+    try Self.within { root in
+      let (store, manager) = (RunStore(root: root), FileManager.default)
+      for folder in ["s", "elsewhere"] {
+        try manager.createDirectory(atPath: "\(root)/\(folder)", withIntermediateDirectories: true)
+      }
+      try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(root)/elsewhere/notes.txt"))
+      try manager.createSymbolicLink(atPath: "\(root)/s/7-01234567", withDestinationPath: "\(root)/elsewhere")
+      let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
+      #expect(try manager.contentsOfDirectory(atPath: place) == ["summary.json"])
+      #expect(try manager.contentsOfDirectory(atPath: "\(root)/elsewhere") == ["notes.txt"])
+    }
+  }
+
+  @Test("If writing fails, no files are left and an error is thrown")
+  func unwritable() throws {
+    try Self.within { root in
+      try Data().write(to: URL(fileURLWithPath: "\(root)/file"))
+      let store = RunStore(root: "\(root)/file/runs")
+      #expect(throws: RunStore.WriteError.self) { try store.prepare() }
+      // If one file of the run cannot be written, none is kept.
+      let other = RunStore(root: "\(root)/runs")
+      #expect(throws: RunStore.WriteError.self) {
+        try other.write(
+          [.init("a", [1]), .init("no/such/folder", [2])], scenario: "s", seed: 1, digest: Self.digest)
+      }
+      #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/runs/s").isEmpty)
+    }
+  }
+}

@@ -1,0 +1,181 @@
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineTelemetry
+import FaultlineWorld
+import Testing
+
+@Suite("Verdicts")
+struct VerdictTests {
+  static func text(_ expectations: String, faults: String = "[]", duration: String = "10s", workload: String? = nil)
+    -> String
+  {
+    """
+    faultline: 1
+    name: test
+    duration: \(duration)
+    cluster: {nodes: 3, program: raft-kv, raft: {election_timeout: 150ms..300ms, heartbeat: 50ms}}
+    workload: \(workload ?? "{clients: 2, rate: 50/s, mix: {put: 50%, get: 50%}, start: 1s, stop: 9s}")
+    faults: \(faults)
+    expect: \(expectations)
+    """
+  }
+
+  static func run(_ text: String) throws -> RunResult { try Run(scenario(text), telemetry: .off).perform() }
+
+  @Test("A run passes if a measure is within its bound, and is a violation if not")
+  func bounds() throws {
+    let kept = try Self.run(Self.text("[safety, {measure: operations_ok, at_least: 100}]"))
+    #expect(kept.verdict == .pass)
+    let missed = try Self.run(Self.text("[safety, {measure: operations_ok, at_most: 100}]"))
+    #expect(missed.verdict == .violation)
+    #expect(missed.findings.map(\.outcome) == [.held, .violated])
+    #expect(missed.findings[1].detail.contains("expected at most 100"))
+  }
+
+  @Test("A timed fault that found no target makes the run inconclusive")
+  func vacuousFault() throws {
+    let result = try Self.run(Self.text("[safety]", faults: "[{at: 1us, for: 1ms, crash: leader}]"))
+    #expect(result.verdict == .inconclusive)
+    #expect(result.isVacuous)
+    #expect(result.recording.faults[0].withoutTarget == 1)
+  }
+
+  @Test(
+    "A clock jump makes the run inconclusive unless a program reads the clock"
+  )
+  func unreadClock() throws {
+    let fault = "[{at: 3s, clock: {nodes: n1, step: 5s}}]"
+    let unread = try Self.run(Self.text("[safety]", faults: fault))
+    #expect(unread.verdict == .inconclusive && !unread.recording.faults[0].hadEffect)
+    let read = try Self.run(Self.replicas("[safety]", faults: fault))
+    #expect(read.verdict == .pass && read.recording.faults[0].hadEffect)
+  }
+
+  static func replicas(_ expectations: String, faults: String) -> String {
+    """
+    faultline: 1
+    name: replicas
+    duration: 20s
+    cluster: {nodes: 3, program: crdt, crdt: {interval: 5s, operations: 300}}
+    faults: \(faults)
+    expect: \(expectations)
+    """
+  }
+
+  @Test("`converges` is violated if replicas have lost acknowledged changes")
+  func lostChanges() throws {
+    let text = Self.replicas(
+      "[safety, {converges: {within: 15s}}, {measure: lost_changes, at_most: 0}]",
+      faults: "[{at: 4s, for: 1s, wipe: n2}]")
+    let result = try Self.run(text)
+    #expect(result.findings.map(\.outcome) == [.held, .violated, .violated])
+    #expect(result.findings[1].detail.contains("lost"))
+  }
+
+  @Test("A run is inconclusive if the disk budget keeps a timed fault away from a disk")
+  func sparedDisk() throws {
+    let faults = "[{at: 3s, for: 4s, disk: {nodes: all, lost: 100%}}, {at: 6s, for: 1s, power: all}]"
+    let result = try Self.run(Self.text("[safety]", faults: faults))
+    #expect(result.verdict == .inconclusive && result.recording.faults[0].hadEffect)
+    #expect(result.recording.faults[0].provesNothing && !result.recording.faults[1].provesNothing)
+  }
+
+  @Test("The gauges of a crashed process fall to 0")
+  func gauges() throws {
+    let faults = "[{at: 3s, for: 4s, crash: leader}]"
+    let result = try Run(scenario(Self.text("[safety]", faults: faults))).perform()
+    let leader = result.recording.faults[0].occurrences[0].hosts[0].index
+    let followers = try #require(
+      result.recording.metrics.series.first { $0.metric == .raftFollowers && $0.process == leader })
+    #expect([2, 4, 6].map { followers.values[$0] } == [2, 0, 0])
+  }
+
+  @Test("A run is inconclusive if its workload completes no operation")
+  func vacuousWorkload() throws {
+    let result = try Self.run(
+      Self.text("[safety]", faults: "[{at: 1ms, for: 9999ms, crash: majority}]"))
+    #expect(result.verdict == .inconclusive)
+  }
+
+  @Test("`recovers` is violated if recovery takes too long, and inconclusive if the run ends first")
+  func noRecovery() throws {
+    let kept = try Self.run(Self.text("[{recovers: {within: 3s}}]", faults: "[{at: 3s, for: 2s, crash: majority}]"))
+    #expect(kept.verdict == .pass)
+    let missed = try Self.run(
+      Self.text("[{recovers: {within: 1ms}}]", faults: "[{at: 3s, for: 2s, crash: majority}]"))
+    #expect(missed.verdict == .violation)
+    let tooShort = try Self.run(
+      Self.text("[{recovers: {within: 3s}}]", faults: "[{at: 3s, for: 6900ms, crash: majority}]"))
+    #expect(tooShort.findings[0].outcome == .inconclusive)
+  }
+
+  @Test("A run that exceeds its event budget is inconclusive")
+  func budget() throws {
+    let result = try Run(scenario(Self.text("[safety]")), telemetry: .off, budget: 1000).perform()
+    #expect(result.stop == .budget)
+    #expect(result.events == 1000)
+    #expect(result.verdict == .inconclusive)
+  }
+
+  @Test("An interrupted run throws an error and returns no result")
+  func interruption() throws {
+    #expect(throws: Run.Interrupted.self) {
+      try Run(scenario(Self.text("[safety]")), telemetry: .off).perform { _ in false }
+    }
+  }
+
+  @Test("The worst of several verdicts is the one that counts")
+  func order() {
+    #expect([Verdict.pass, .inconclusive, .violation, .nondeterminism].map(\.exitCode) == [0, 2, 1, 3])
+    #expect([Verdict.pass, .inconclusive, .violation].min() == .violation)
+    #expect([Verdict.violation, .nondeterminism].min() == .nondeterminism)
+  }
+
+  @Test("Percentiles use the nearest rank")
+  func percentiles() {
+    let figures = Figures(.clientLatency, (1...10).map(Double.init).reversed())
+    #expect(figures.value(.p50) == 5)
+    #expect(figures.value(.p90) == 9)
+    #expect(figures.value(.p95) == 10)
+    #expect(figures.value(.p99) == 10)
+    #expect(figures.value(.mean) == 5.5)
+    #expect(Figures(.clientLatency, [3]).value(.p50) == 3)
+    #expect(Figures(.clientLatency, []).value(.max) == nil)
+  }
+
+  @Test("Clusters of one, two and four nodes serve clients", arguments: [1, 2, 4])
+  func smallClusters(nodes: Int) throws {
+    let text = Self.text("[safety, {measure: availability, at_least: 99%}]")
+      .replacing("nodes: 3", with: "nodes: \(nodes)")
+    for seed in 1...20 as ClosedRange<UInt64> {
+      let result = try Run(scenario(text), seed: seed, telemetry: .off).perform()
+      #expect(result.verdict == .pass, "\(result.findings)")
+    }
+  }
+
+  @Test("A bound on unavailability holds if clients never waited")
+  func neverSilent() throws {
+    let workload = "{clients: 8, rate: 800/s, mix: {put: 100%}, start: 1s, stop: 9s}"
+    let text = Self.text("[{measure: unavailability.max, at_most: 100ms}]", workload: workload)
+    #expect(try Self.run(text).findings.map(\.outcome) == [.held])
+    // Gaps below 100 ms are not measured, so a smaller bound is inconclusive.
+    let shorter = Self.text("[{measure: unavailability.max, at_most: 99ms}]", workload: workload)
+    #expect(try Self.run(shorter).findings.map(\.outcome) == [.inconclusive])
+  }
+
+  @Test("Lease reads are safe if clocks drift within the configured error, and unsafe beyond it")
+  func drift() throws {
+    func verdict(_ seed: UInt64, clockError: String) throws -> Verdict {
+      let scenario = try Shelf.read(
+        "raft/lease-reads-under-drift.yaml", ("cluster.raft.clock_error", clockError), ("clocks.drift", "50%"),
+        ("clocks.hosts", "[]"))
+      return try Run(scenario, seed: seed, telemetry: .off).perform().verdict
+    }
+    // Rare: a slow leader must be isolated while a fast follower is elected and receives a write.
+    let seed = try (1...200).first { try verdict($0, clockError: "0.1%") == .violation }
+    let failing = try #require(seed)
+    #expect(try verdict(failing, clockError: "50%") == .pass)
+  }
+}

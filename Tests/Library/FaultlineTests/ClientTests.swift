@@ -1,0 +1,94 @@
+import Faultline
+import Testing
+
+/// Hands out identifiers: a count, and the number of the node.
+struct Dispenser: Node {
+  enum Message: Codable, Sendable { case next, id(Int64) }
+  typealias Stored = Int64
+
+  /// Whether the count survives a crash.
+  let isDurable: Bool
+  var count: Int64 = 0
+
+  static var client: Client<Message>? {
+    Client([.generate], request: { _ in .next }) { reply in
+      if case .id(let id) = reply { .ok(.integer(id)) } else { .unknown("no identifier") }
+    }
+  }
+
+  mutating func start(_ context: inout Context<Self>) { count = context.saved ?? 0 }
+
+  mutating func receive(_ message: Message, from peer: Peer, _ context: inout Context<Self>) {
+    count += 1
+    if isDurable { context.save(count) }
+    context.send(.id(count * 10 + Int64(context.id.number)), to: peer)
+  }
+}
+
+/// A store whose nodes tell each other of writes after they have acknowledged them.
+struct Store: Node {
+  enum Message: Codable, Sendable { case put(Int64, Int64), get(Int64), done, value(Int64?) }
+
+  var values: [Int64: Int64] = [:]
+
+  static var client: Client<Message>? {
+    Client([.get, .put]) { operation in
+      let key = operation.key?.integer ?? 0
+      return operation.function == .get ? .get(key) : .put(key, operation.value?.integer ?? 0)
+    } outcome: { reply in
+      if case .value(let value) = reply { .ok(value.map { .integer($0) } ?? .null) } else { .ok() }
+    }
+  }
+
+  mutating func receive(_ message: Message, from peer: Peer, _ context: inout Context<Self>) {
+    switch message {
+    case .put(let key, let value):
+      values[key] = value
+      guard peer.isClient else { return }
+      context.broadcast(message)
+      context.send(.done, to: peer)
+    case .get(let key): context.send(.value(values[key]), to: peer)
+    case .done, .value: break
+    }
+  }
+}
+
+@Suite("Workloads for a user's nodes")
+struct ClientTests {
+  /// Returns what has failed; nil if nothing has.
+  private static func failure<N: Node>(of cluster: Cluster<N>) async -> String? {
+    do {
+      try await Simulated(seed: 1, name: "client").run { try await cluster.run(for: .seconds(5)) }
+      return nil
+    } catch {
+      return "\(error)"
+    }
+  }
+
+  @Test("Identifiers repeat after a crash unless the count is saved", arguments: [true, false])
+  func identifiers(isDurable: Bool) async {
+    let cluster = Cluster(nodes: 3) { _ in Dispenser(isDurable: isDurable) }
+    cluster.set("workload", "{type: unique-ids, clients: 2, rate: 50/s, stop: 4s}")
+    cluster.set("faults", "[{at: 2s, for: 500ms, crash: n2}]")
+    let failure = await Self.failure(of: cluster)
+    #expect(isDurable ? failure == nil : failure?.contains("identifiers-are-unique") == true, "\(failure ?? "")")
+  }
+
+  @Test("One node is linearizable, and three with copies are not", arguments: [1, 3])
+  func register(nodes: Int) async {
+    let cluster = Cluster(nodes: nodes) { _ in Store() }
+    cluster.set("network.latency", "1ms..50ms")
+    cluster.set("workload", "{type: register, keys: 2, clients: 3, rate: 100/s, stop: 4s, final_reads: 4500ms}")
+    cluster.set("expect", "[safety, linearizable]")
+    let failure = await Self.failure(of: cluster)
+    #expect(nodes == 1 ? failure == nil : failure?.contains("missed linearizable") == true, "\(failure ?? "")")
+  }
+
+  @Test("A workload whose functions the client lacks is refused")
+  func refused() async {
+    let cluster = Cluster(nodes: 1) { _ in Store() }
+    cluster.set("workload", "{type: unique-ids, rate: 1/s}")
+    let failure = await Self.failure(of: cluster)
+    #expect(failure?.contains("unique-ids") == true && failure?.contains("register") == true, "\(failure ?? "")")
+  }
+}

@@ -1,0 +1,112 @@
+import FaultlineCompression
+import FaultlineLiveHost
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaftHosting
+import FaultlineRaftKVProgram
+import FaultlineRecordings
+import FaultlineWorkloads
+import Foundation
+import Testing
+
+/// Each line of a file in `Corpus` is an input in base64, without its frame: the fuzzer adds correct checksums, since it would
+/// not reach the decoders otherwise. `FUZZ_ROUNDS` sets the number of mutations of each input.
+@Suite("Fuzzing the decoders of a live node")
+struct FuzzTests {
+  static func corpus(_ name: String) throws -> [[UInt8]] {
+    let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
+      "Corpus/\(name).txt")
+    return try String(contentsOf: file, encoding: .utf8).split(separator: "\n").map {
+      Array(try #require(Data(base64Encoded: String($0))))
+    }
+  }
+
+  /// Each input must be accepted as it is, so the corpus also keeps the formats from changing unnoticed.
+  func fuzz(_ name: String, _ decode: ([UInt8]) throws -> Void) throws {
+    let (corpus, rounds) = (
+      try Self.corpus(name), ProcessInfo.processInfo.environment["FUZZ_ROUNDS"].flatMap { Int($0) } ?? 1_000
+    )
+    var (counter, accepted) = (UInt64(0), 0)
+    func random(_ bound: Int) -> Int {
+      counter += 1
+      return Int(avalanche(counter) % UInt64(bound))
+    }
+    for input in corpus {
+      try decode(input)
+      for _ in 0..<rounds {
+        var bytes = input
+        for _ in 0...random(3) where !bytes.isEmpty {
+          let start = random(bytes.count)
+          let range = start..<min(bytes.count, start + 1 << random(4))
+          switch random(5) {
+          case 0: bytes[start] ^= 1 << random(8)
+          case 1: bytes[start] = UInt8(random(17))
+          case 2: bytes.replaceSubrange(range, with: repeatElement([0, 0x7F, 0xFF][random(3)], count: range.count))
+          case 3: bytes.removeSubrange(range)
+          default: bytes.replaceSubrange(start..., with: corpus[random(corpus.count)].dropFirst(start))
+          }
+        }
+        if (try? decode(bytes)) != nil { accepted += 1 }
+      }
+    }
+    #expect((1..<corpus.count * rounds).contains(accepted))
+  }
+
+  @Test("A batch is refused, or is encoded and read again as the same")
+  func batches() throws {
+    var kinds: Set<UInt8> = []
+    try fuzz("batches") { bytes in
+      let batch = try Batch(Frame.wrap(bytes, as: "FLBA", level: 0), limit: 1 << 20)
+      kinds.formUnion(batch.items.map(\.message.kind))
+      #expect((try? Batch(batch.encoded(compresses: true), limit: 1 << 20))?.encoded() == batch.encoded())
+    }
+    #expect(kinds.count == KVMessage.kinds.count)
+  }
+
+  @Test("No request that can be decoded stops a leader")
+  func requests() async throws {
+    var section = RaftSettings(snapshots: SnapshotSettings(entries: 100))
+    section.begin.leader = NodeID(0)
+    let folder = try Scratch()
+    let (disk, recovered) = try folder.open()
+    let host = RealHost(RaftKV(server: NodeID(0), of: 1, section), seed: 1, disk: disk)
+    host.start(recovered) { _ in }
+    func settle() async throws {
+      for _ in 0..<20_000 {
+        if await host.inspect({ $0.serverStatus.applied >= max(1, $0.serverStatus.lastIndex) }) { return }
+        try await Task.sleep(for: .milliseconds(5))
+      }
+      Issue.record("the leader has stopped")
+    }
+    try await settle()
+    try fuzz("batches") { bytes in
+      for (message, _) in try Batch(Frame.wrap(bytes, as: "FLBA", level: 0), limit: 1 << 20).items
+      where [8, 10].contains(message.kind) {
+        host.give(.message(message, from: Endpoint(NodeID(7))))
+      }
+    }
+    try await settle()
+    #expect(await host.inspect { $0.serverStatus.applied } > 100)
+    host.stop()
+    withExtendedLifetime(folder) {}
+  }
+
+  @Test("The steps of a recording, with the stored records in them, are read or refused")
+  func recordings() throws {
+    let program = RaftKV(server: NodeID(0), of: 1, RaftSettings())
+    var encoder = InputRecording.Encoder(
+      .init(version: "", cluster: "a", nodes: ["n1"], process: 0, seed: 1, program))
+    let header = try encoder.takeBlocks()
+    try fuzz("steps") { bytes in
+      var block = WireWriter()
+      block.write(Frame.wrap(bytes, as: "FLIS", level: 0))
+      _ = try InputRecording.read(header + block.bytes, file: "fuzz")
+    }
+  }
+
+  @Test("A small batch that expands beyond the limit is refused before it is decompressed")
+  func bomb() {
+    let bomb = Frame.wrap([UInt8](repeating: 0, count: 2 << 20), as: "FLBA", level: 9)
+    #expect(throws: Frame.Fault.tooLarge(2 << 20, limit: 1 << 20)) { try Batch(bomb, limit: 1 << 20) }
+  }
+}

@@ -1,0 +1,168 @@
+import FaultlineLiveHost
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
+import Foundation
+import Testing
+
+/// A data directory that is removed after its test.
+final class Scratch {
+  let path = NSTemporaryDirectory() + "faultline-" + UUID().uuidString
+
+  init() throws { try DataDirectory<RaftRecord>.create(path) }
+  deinit { try? FileManager.default.removeItem(atPath: path) }
+
+  /// Waits for the lock, which a thread that is ending, or a child that another test is starting, may hold for a moment.
+  func open(segmentSize: Int = 1 << 20) throws -> (DataDirectory<RaftRecord>, Recovered<RaftRecord>) {
+    for _ in 0..<2_000 {
+      if let disk = try? DataDirectory<RaftRecord>(locking: path) {
+        return (disk, try disk.recover(segmentSize: segmentSize))
+      }
+      usleep(5_000)
+    }
+    throw StorageError(path, "it stays locked")
+  }
+
+  func file(_ name: String = "1-0000000000000000.wal") -> URL { URL(fileURLWithPath: "\(path)/files/\(name)") }
+}
+
+func record(_ term: UInt64, size: Int = 3) -> RaftRecord {
+  .entry(Entry(term: term, command: Array(repeating: 0, count: size)))
+}
+
+extension StoredFile<RaftRecord> {
+  var terms: [UInt64] { prefix.compactMap { if case .entry(let entry) = $0 { entry.term } else { nil } } }
+}
+
+@Suite("The write-ahead log")
+struct StorageTests {
+  let folder: Scratch
+  let log = FileID(1)
+
+  init() throws { folder = try Scratch() }
+
+  /// Writes each list of records with one sync, and returns the first segment.
+  @discardableResult
+  func write(_ syncs: [[UInt64]], size: Int = 3, segmentSize: Int = 1 << 20) throws -> Data {
+    let (disk, _) = try folder.open(segmentSize: segmentSize)
+    for terms in syncs { try disk.commit(terms.map { .append(record($0, size: size), log) }) }
+    return try Data(contentsOf: folder.file())
+  }
+
+  func read() throws -> StoredFile<RaftRecord> { try folder.open().1[log] }
+
+  @Test("Random operations on small segments agree with an array after each restart")
+  func model() throws {
+    var (first, terms, counter) = (0, [UInt64](), UInt64(0))
+    func random(_ bound: Int) -> Int {
+      counter += 1
+      return Int(avalanche(counter) % UInt64(bound))
+    }
+    for restarts in 0..<UInt64(60) {
+      let (disk, found) = try folder.open(segmentSize: 150)
+      try #require(
+        found[log].terms == terms && found[log].first == first && !found[log].hasLost && found.restarts == restarts)
+      try disk.commit(
+        (0..<random(20)).map { _ in
+          let position = max(0, first - 2 + random(terms.count + 5))
+          switch random(12) {
+          case 0:
+            (terms, first) = (Array(terms.prefix(max(0, position - first))), min(first, position))
+            return .truncate(log, keeping: position)
+          case 1:
+            (terms, first) = (Array(terms.dropFirst(max(0, position - first))), max(first, position))
+            return .discard(log, before: position)
+          default:
+            terms.append(counter)
+            return .append(record(counter), log)
+          }
+        })
+    }
+    #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path + "/files").count < terms.count + 5)
+  }
+
+  @Test("A write that ends at any byte is removed, and the log continues after its last whole record")
+  func torn() throws {
+    let bytes = try write([[1], [2, 3]])
+    for length in bytes.count / 3..<bytes.count {
+      try bytes.prefix(length).write(to: folder.file())
+      try write([[4]])
+      #expect(try read().terms == (length < bytes.count / 3 * 2 ? [1, 4] : [1, 2, 4]))
+    }
+  }
+
+  @Test("A changed bit in any byte is reported as a loss, also in the last record")
+  func damaged() throws {
+    let bytes = try write([[1], [2]])
+    for place in bytes.indices {
+      var changed = bytes
+      changed[place] ^= 1 << (place % 8)
+      try changed.write(to: folder.file())
+      let found = try read()
+      #expect(found.hasLost && found.terms == (place < bytes.count / 2 ? [] : [1]), "byte \(place)")
+    }
+  }
+
+  @Test("Zeros in a value do not make damage look like a torn write")
+  func zeros() throws {
+    var bytes = try write([[1]], size: 2_000)
+    bytes[50] ^= 1
+    try bytes.write(to: folder.file())
+    #expect(try read().hasLost)
+  }
+
+  @Test(
+    "A sector of zeros is a torn write only if no later sync has begun",
+    arguments: [[[1], [2, 3]], [[1], [2], [3]]])
+  func blankSector(syncs: [[UInt64]]) throws {
+    var bytes = try write(syncs, size: 1_000)
+    bytes.resetBytes(in: 1_536..<2_048)
+    try bytes.write(to: folder.file())
+    let found = try read()
+    #expect(found.terms == [1] && found.hasLost == (syncs.count == 3))
+  }
+
+  @Test("A missing segment is reported at every start until the program truncates the log", arguments: [0, 1])
+  func gap(position: Int) throws {
+    try write([[1, 2, 3]], segmentSize: 1)
+    try FileManager.default.removeItem(at: folder.file("1-000000000000000\(position).wal"))
+    #expect(try read().hasLost && read().hasLost)
+    try folder.open().0.commit([.truncate(log, keeping: position), .append(record(4), log)])
+    #expect(try read().terms == [1].prefix(position) + [4] && !read().hasLost)
+  }
+
+  @Test("A replaced record is read whole or reported as lost")
+  func replaced() throws {
+    let records: [RaftRecord] = [
+      .hardState(HardState(term: 3, vote: NodeID(2), lost: .entries)),
+      .snapshot(
+        Snapshot(lastIndex: 9, lastTerm: 2, configuration: Configuration(voters: [NodeID(1)]), content: [1, 2])),
+    ]
+    for record in records {
+      try folder.open().0.commit([.replace(log, record)])
+      #expect(try read().prefix == [record])
+    }
+    try Data().write(to: folder.file("1.record"))
+    #expect(try read().hasLost)
+    try FileManager.default.removeItem(at: folder.file("1.record"))
+    #expect(try read().hasLost)
+  }
+
+  @Test("A wiped directory is new until the program has stored something")
+  func wiped() throws {
+    #expect(try !folder.open().1.isNewDisk)
+    try FileManager.default.removeItem(atPath: folder.path + "/files")
+    for _ in 0..<2 { #expect(try folder.open().1.isNewDisk) }
+    try write([[1]])
+    #expect(try !folder.open().1.isNewDisk)
+  }
+
+  @Test("No sync succeeds after one has failed")
+  func failure() throws {
+    let (disk, _) = try folder.open()
+    try FileManager.default.createDirectory(at: folder.file("0.record.new"), withIntermediateDirectories: false)
+    #expect(throws: StorageError.self) { try disk.commit([.replace(FileID(0), record(1))]) }
+    #expect(throws: StorageError.self) { try disk.commit([.append(record(1), log)]) }
+  }
+}

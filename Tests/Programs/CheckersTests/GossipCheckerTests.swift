@@ -1,0 +1,160 @@
+import FaultlineGossipProgram
+import FaultlineNode
+import FaultlinePrimitives
+import Testing
+
+@Suite("The gossip checker")
+struct GossipCheckerTests {
+  struct Scene {
+    var checker = GossipChecker(nodes: 2)
+    var nodes: [Gossip]
+    var now = Instant.zero
+    var draws = DrawCounters()
+    static let settings = GossipSettings(nodes: 2, interval: .milliseconds(100), fanout: 1)
+
+    init() {
+      nodes = (0..<2).map { Gossip(id: NodeID($0), settings: Self.settings) }
+      for node in 0..<2 { step(node, .started(Recovered(files: [], restarts: 0))) }
+    }
+
+    var fired: [String] { checker.violations.map { "\($0.invariant)" } }
+
+    @discardableResult
+    mutating func step(
+      _ node: Int, _ input: Input<Gossip>, showing shown: Gossip? = nil, withoutWaiting: Bool = false
+    ) -> [Effect<Gossip>] {
+      now = now + .milliseconds(1)
+      var context = StepContext(
+        monotonic: now, wall: now, telemetry: false, choices: Choices(seed: 1), process: Entities(UInt64(node)),
+        draws: draws)
+      var effects = Effects<Gossip>()
+      nodes[node].step(input, context: &context, effects: &effects)
+      draws = context.draws
+      if withoutWaiting {
+        effects.items = Outbox(
+          effects.items.map { effect in
+            guard case .send(let message, let peer, _, let span) = effect else { return effect }
+            return .send(message, to: peer, after: nil, under: span)
+          })
+      }
+      checker.observe(input, effects: effects, program: shown ?? nodes[node], process: node, at: now)
+      return Array(effects.items)
+    }
+
+    mutating func begin(_ node: Int, _ number: UInt64) {
+      step(node, .request(RequestID(number), RumourSource().request(number: number, choices: Choices(seed: 1))))
+    }
+
+    mutating func hear(_ node: Int, _ rumours: [UInt64]) {
+      step(node, .message(GossipMessage(rumours: rumours), from: Endpoint(NodeID(1))))
+    }
+
+    mutating func restart(_ node: Int, finding written: [Effect<Gossip>] = []) {
+      checker.observeCrash(process: node, at: now)
+      nodes[node] = Gossip(id: NodeID(UInt32(node)), settings: Self.settings)
+      let records = written.compactMap { if case .replace(_, let record) = $0 { record } else { nil } }
+      step(node, .started(Recovered(files: [ContiguousArray(records)], restarts: 1)))
+    }
+  }
+
+  @Test("An acknowledged rumor that no node knows anymore counts as lost", arguments: [false, true])
+  func lost(_ isTold: Bool) {
+    var scene = Scene()
+    scene.begin(0, 1)
+    scene.step(0, .writeCompleted(WriteToken(1)))
+    if isTold { scene.hear(1, [1]) }
+    #expect(scene.checker.lostRumours == 0)
+    scene.checker.observeForgetting(process: 0)
+    scene.restart(0)
+    #expect(scene.checker.lostRumours == (isTold ? 0 : 1) && scene.fired == [])
+  }
+
+  @Test("A rumor that no client started violates nothing-invented", arguments: [1, 2])
+  func invented(_ number: UInt64) {
+    var scene = Scene()
+    scene.begin(0, 1)
+    scene.hear(1, [number])
+    #expect(scene.fired == (number == 1 ? [] : ["nothing-invented"]))
+  }
+
+  @Test("Losing a rumor after sending it to another node violates nothing-forgotten", arguments: [false, true])
+  func forgotten(_ completed: Bool) {
+    var scene = Scene()
+    scene.begin(0, 1)
+    scene.step(0, .timerFired(TimerID(0)))
+    // Nothing is sent until the write completes.
+    if completed { scene.step(0, .writeCompleted(WriteToken(1))) }
+    scene.restart(0)
+    #expect(scene.fired == (completed ? ["nothing-forgotten"] : []))
+  }
+
+  @Test("Losing a rumor that was sent before it was stored violates nothing-forgotten", arguments: [false, true])
+  func hasty(_ hasty: Bool) {
+    var scene = Scene()
+    scene.begin(0, 1)
+    scene.step(0, .timerFired(TimerID(0)), withoutWaiting: hasty)
+    scene.restart(0)
+    #expect(scene.fired == (hasty ? ["nothing-forgotten"] : []))
+  }
+
+  @Test("Losing a rumor that was acknowledged to its client violates nothing-forgotten", arguments: [false, true])
+  func acknowledged(_ completed: Bool) {
+    var scene = Scene()
+    scene.begin(0, 1)
+    if completed { scene.step(0, .writeCompleted(WriteToken(1))) }
+    scene.restart(0)
+    #expect(scene.fired == (completed ? ["nothing-forgotten"] : []))
+  }
+
+  @Test("Losing a rumor without a restart violates knowledge-grows", arguments: [false, true])
+  func shrinks(_ shrinks: Bool) {
+    var scene = Scene()
+    let early = scene.nodes[0]
+    scene.begin(0, 1)
+    scene.step(0, .connectionClosed(Endpoint(NodeID(1))), showing: shrinks ? early : nil)
+    #expect(scene.fired == (shrinks ? ["knowledge-grows"] : []))
+  }
+
+  @Test("The checker records when each node learned each rumor, and forgets it when a node loses it")
+  func spread() {
+    var scene = Scene()
+    scene.begin(0, 4)
+    let begun = scene.now
+    scene.begin(0, 2)
+    scene.hear(1, [4])
+    let heard = scene.now
+    #expect(scene.checker.rumours.map(\.number) == [2, 4])
+    #expect(scene.checker.rumours[1].spread.begunAt == begun)
+    #expect(scene.checker.rumours[1].knownAt == [begun, heard])
+    #expect(scene.checker.rumours[1].spread.time(to: [0, 1]) == heard - begun)
+    #expect(scene.checker.rumours[0].spread.time(to: [0, 1]) == nil)
+    scene.restart(1)
+    #expect(scene.checker.rumours[1].knownAt == [begun, nil])
+    #expect(scene.fired == [])
+  }
+
+  @Test("A gossip cluster on correct hosts violates nothing", arguments: 0..<20)
+  func honest(_ seed: UInt64) {
+    let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
+    var cluster = Cluster(
+      5, checker: GossipChecker(nodes: 5), seed: seed, workload: RumourSource(), clients: 0..<5
+    ) { Gossip(id: NodeID(UInt32($0)), settings: settings) }
+    cluster.run(steps: 5_000)
+    #expect(cluster.checker.violations.first == nil)
+    #expect(cluster.checker.rumours.contains { $0.spread.time(to: Array(0..<5)) != nil })
+  }
+
+  @Test("The checker detects a disk that loses rumors")
+  func disksLose() {
+    let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
+    var cluster = Cluster(
+      5, checker: GossipChecker(nodes: 5), seed: 1, workload: RumourSource(), clients: 0..<5
+    ) { Gossip(id: NodeID(UInt32($0)), settings: settings) }
+    cluster.damage = { disk, _ in
+      disk.durable[0] = []
+      disk.durable[1] = []
+    }
+    cluster.run(steps: 20_000)
+    #expect(cluster.checker.violations.first.map { "\($0.invariant)" } == "nothing-forgotten")
+  }
+}

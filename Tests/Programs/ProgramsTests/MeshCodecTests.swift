@@ -1,0 +1,151 @@
+import FaultlineCRDT
+import FaultlineControlLoop
+import FaultlineMembership
+import FaultlineMeshProgram
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineRouting
+import Testing
+
+@Suite("Encoding of mesh messages")
+struct MeshCodecTests {
+  static let lessons: Lessons = {
+    var pupil = LessonsTests.Pupil(2)
+    for report in LessonsTests.reports { _ = pupil.learn(report) }
+    return pupil.lessons
+  }()
+
+  static let further: [MeshPacket.Content] = {
+    var question = Question(
+      asker: NodeID(1), incident: Incident.ID(4), number: 2, cause: .runaway, subject: NodeID(1),
+      remedies: [.restart, .failover])
+    question.situation[.memory] = 900_000
+    let answers: [Advice] = [.act(.scaleUp), .escalate, .wait(.seconds(1)), .pause(.seconds(1), nodes: 3)]
+    let accusation = Membership.Update(NodeID(3), .suspect, incarnation: 2).accused(by: NodeID(0))
+    return answers.map { .loop(.answer($0, incident: Incident.ID(4), question: 2)) } + [
+      .loop(.question(question)), .dependency(.call(1)), .dependency(.result(1)),
+      .dependency(.failed(RequestID(1))),
+      .membership(
+        Membership.Message(.ping, sequence: 7, initiator: NodeID(1), target: NodeID(2), updates: [accusation])),
+    ]
+  }()
+
+  static let supervision: [MeshPacket.Content] = {
+    var action = Directive.Action(Ticket(3), attempt: 2, .reroute, NodeID(4), against: .linkLoss)
+    var (status, directive) = (NodeStatus(), Directive(interval: .seconds(3)))
+    (directive.stamp, directive.session, directive.actions) = (
+      .init(incarnation: 1, number: 2), .init(incarnation: 5, number: 1), [action]
+    )
+    action.outcome = .refused
+    (status.stamp, status.applied, status.actions) = (.init(incarnation: 5, number: 6), directive.stamp, [action])
+    (status.session, status.version) = (directive.session, 8)
+    status.samples = [.init(Series(.cpu, NodeID(1)), 900_000)]
+    (status.forgotten, status.failing) = ([Series(.service, NodeID(1))], [Series(.liveness, NodeID(7))])
+    status.context = LoopContext(isDecider: true, outOfService: [NodeID(7)])
+    (status.context.possible, status.situation, status.restarts) = (
+      RemedySet(.clearCache), Situation(), [.seconds(9)]
+    )
+    return [.loop(.status(NodeStatus())), .loop(.status(status)), .loop(.directive(directive))]
+  }()
+
+  static let contents: [MeshPacket.Content] =
+    [
+      .membership(
+        Membership.Message(
+          .ping, sequence: 7, initiator: NodeID(1), target: NodeID(2),
+          updates: [Membership.Update(NodeID(3), .suspect, incarnation: 2)])),
+      .membership(Membership.Message(.ack, sequence: .max, initiator: NodeID(.max), target: NodeID(2))),
+      .membership(Membership.Message(.pingRequest, sequence: 0, initiator: NodeID(1), target: NodeID(2))),
+      .ask(RequestID(5), MeshOperation(key: 6)),
+      .ask(RequestID(.max), MeshOperation(key: .max, work: .seconds(315_576_000))),
+      .answer(RequestID(5)), .refusal(RequestID(.max)),
+    ]
+    + CodecTests.raft.map { .council($0) } + [.call(isAnswer: false), .call(isAnswer: true)]
+    + further + supervision + Registry.Standing.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
+
+  static let messages: [MeshMessage] =
+    [
+      .hello(Hello(number: 0, heard: 0, ago: 0, missed: 0, registry: 0)),
+      .hello(Hello(number: 1, heard: 2, ago: 3, missed: 4, registry: 5)),
+      .hello(Hello(number: .max, heard: .max, ago: .max, missed: .max, registry: .max)),
+      .routing(.summary(Summary(count: 3, sum: 99, isAnswer: true))),
+      .routing(.adverts([Advert(origin: NodeID(1), sequence: 4, links: [])])),
+    ]
+    + contents.map { .packet(MeshPacket(from: NodeID(1), to: NodeID(2), hops: 3, $0)) }
+    + RegistryTests.registries.map { .registry($0) }
+    + [
+      .lessons(LessonsParcel(.init(incarnation: 0, number: 0, receiver: nil, state: Lessons()))),
+      .lessons(LessonsParcel(.init(incarnation: 1, number: 2, receiver: 0, state: lessons))),
+      .lessons(LessonsParcel(.init(incarnation: .max, number: .max, receiver: nil, state: lessons))),
+      .learned(number: 1, of: 2, in: 3), .learned(number: .max, of: .max, in: .max),
+    ]
+
+  @Test("The examples cover every kind of message, and no two have the same digest")
+  func kinds() {
+    #expect(Set(Self.messages.map { Int($0.kind) }) == Set(MeshMessage.kinds.indices))
+    #expect(Set(Self.messages.map(CodecTests.digest)).count == Self.messages.count)
+    #expect(Set(Self.messages.filter(\.isOfHealing).map(\.kind)) == [9, 10, 11, 12, 13, 14])
+  }
+
+  @Test(
+    "Every message is unchanged after encoding and decoding, and has the announced size",
+    arguments: messages.indices)
+  func roundTrip(_ number: Int) throws {
+    let message = Self.messages[number]
+    let bytes = CodecTests.encoded(message)
+    #expect(bytes.count == message.wireSize && bytes.first == message.kind)
+    let back = try CodecTests.decoded(bytes, as: MeshMessage.self)
+    #expect(back == message && CodecTests.encoded(back) == bytes)
+    #expect(CodecTests.digest(back) == CodecTests.digest(message) && !message.summary.isEmpty)
+    for count in 0..<bytes.count {
+      #expect(throws: WireError.self) { try CodecTests.decoded(Array(bytes[..<count]), as: MeshMessage.self) }
+    }
+    #expect(throws: WireError.self) { try CodecTests.decoded(bytes + [0], as: MeshMessage.self) }
+  }
+
+  @Test("A message with one changed byte is either decoded consistently or rejected", arguments: messages.indices)
+  func damaged(_ number: Int) {
+    let bytes = CodecTests.encoded(Self.messages[number])
+    for position in bytes.indices {
+      for change: UInt8 in [0xFF, 0x01, 0x80] {
+        var damaged = bytes
+        damaged[position] ^= change
+        guard let other = try? CodecTests.decoded(damaged, as: MeshMessage.self) else { continue }
+        // Whatever was decoded has a size and a description.
+        #expect(other.wireSize == damaged.count && !other.summary.isEmpty)
+      }
+    }
+  }
+
+  @Test("Damaged and random bytes are either decoded or rejected, without a crash")
+  func hostile() {
+    var dice = Dice(seed: 2)
+    for round in 0..<20_000 {
+      var bytes = CodecTests.encoded(Self.messages[round % Self.messages.count])
+      if round % 4 == 0 { bytes = [UInt8(dice.below(14))] + dice.bytes(upTo: 80) }
+      for _ in 0..<round % 4 { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
+      guard let message = try? CodecTests.decoded(bytes, as: MeshMessage.self) else { continue }
+      #expect(message.wireSize == CodecTests.encoded(message).count)
+    }
+  }
+
+  @Test("Negative work and work of more than ten years are rejected")
+  func work() {
+    func bytes(_ work: UInt64) -> [UInt8] {
+      let ask = MeshPacket(from: NodeID(1), to: NodeID(2), .ask(RequestID(1), MeshOperation(key: 2)))
+      var writer = WireWriter()
+      writer.write(work)
+      return CodecTests.encoded(MeshMessage.packet(ask)).dropLast(8) + writer.bytes
+    }
+    func isRefused(_ work: UInt64) -> Bool { (try? CodecTests.decoded(bytes(work), as: MeshMessage.self)) == nil }
+    #expect(!isRefused(315_576_000_000_000_000) && isRefused(315_576_000_000_000_001))
+    #expect(isRefused(.max) && isRefused(1 << 63))
+  }
+
+  @Test("Lessons with an invalid flag are rejected")
+  func flag() {
+    var bytes = CodecTests.encoded(Self.messages.first { $0.kind == 13 }!)
+    bytes[1] = 2
+    #expect(throws: WireError.self) { try CodecTests.decoded(bytes, as: MeshMessage.self) }
+  }
+}

@@ -1,0 +1,1 @@
+void faultline_tests_start(void);

@@ -1,0 +1,165 @@
+import Foundation
+import Testing
+
+/// Programs that are correct under Maelstrom pass, and typical defects do not.
+@Suite("Maelstrom's environment")
+struct MaelstromTests {
+  private static func run(
+    _ mode: String, _ workload: String, nodes: Int = 3, options: [String] = [], _ settings: String...
+  ) throws -> Tool.Answer {
+    try Tool.within { try run(mode, workload, nodes: nodes, options + settings.flatMap { ["--set", $0] }, in: $0) }
+  }
+
+  private static func run(
+    _ mode: String, _ workload: String, nodes: Int, _ options: [String], verb: String = "run", in folder: String
+  ) throws -> Tool.Answer {
+    try FileManager.default.copyItem(
+      atPath: "\(Tool.root)/Tests/Tools/CommandTests/Programs/node.py", toPath: "\(folder)/node.py")
+    let scenario = """
+      {faultline: 1, name: s, duration: 5s, expect: [safety], workload: {type: \(workload), clients: 3, rate: 20/s, stop: 3s},
+      cluster: {nodes: \(nodes), program: {command: [/usr/bin/python3, node.py, \(mode)]}}}
+      """
+    try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
+    return try Tool.run([verb, "s.yaml"] + options, in: folder)
+  }
+
+  @Test(
+    "A correct program passes",
+    arguments: [
+      ("asks-service", "echo", 3), ("asks-peers", "echo", 3), ("computes-names", "broadcast", 3),
+      ("plain", "kafka", 1),
+    ])
+  func correct(mode: String, workload: String, nodes: Int) throws {
+    let answer = try Self.run(mode, workload, nodes: nodes)
+    #expect(answer.status == 0, "\(answer.text)")
+  }
+
+  @Test("The network duplicates no request of a client")
+  func duplicates() throws {
+    let answer = try Self.run(
+      "plain", "lin-kv", nodes: 1, "network={transport: datagram, latency: 1ms..20ms, duplication: 30%}",
+      "workload.rate=100/s", "workload.keys=1", "expect=[linearizable]")
+    #expect(answer.status == 0, "\(answer.text)")
+  }
+
+  @Test(
+    "Each topology has its neighbors, and the spread takes a millisecond for each hop",
+    arguments: [
+      ("grid", "n0:n1,n3 n1:n0,n2,n4 n2:n1 n3:n0,n4 n4:n1,n3", 3),
+      ("line", "n0:n1 n1:n0,n2 n2:n1,n3 n3:n2,n4 n4:n3", 4),
+      ("tree", "n0:n1,n2 n1:n0,n3,n4 n2:n0 n3:n1 n4:n1", 3), ("tree4", "n0:n1,n2,n3,n4 n1:n0 n2:n0 n3:n0 n4:n0", 2),
+      ("total", "n0:n1,n2,n3,n4 n1:n0,n2,n3,n4", 1),
+    ])
+  func topologies(name: String, neighbors: String, hops: Int) throws {
+    let answer = try Self.run(
+      "plain", "broadcast", nodes: 5, options: ["--log", "--log-kind", "process"], "workload.topology=\(name)",
+      "expect=[{measure: spread_time, at_most: 50ms}, converges: {within: 50ms}]")
+    #expect(answer.status == 0)
+    #expect(answer.text.contains("n0 writes: \(neighbors)"))
+    #expect(answer.text.contains("spread_time max \(hops).00 ms"), "\(answer.text.suffix(900))")
+  }
+
+  @Test("A spread that only reads can show says how inexact it is, and is not blamed")
+  func hiddenSpread() throws {
+    let answer = try Self.run("encodes", "broadcast", "expect=[{measure: spread_time.p50, at_most: 20ms}]")
+    #expect(answer.status == 2, "\(answer.text)")
+    #expect(answer.text.contains("at this rate of operations"))
+  }
+
+  @Test("Messages per operation count neither clients nor the reads that watch the spread")
+  func efficiency() throws {
+    let answer = try Self.run("computes-names", "broadcast", options: ["--format", "json"])
+    let summary = try Tool.object(answer.output)
+    let measure = (summary["measures"] as? [String: [String: Any]])?["messages_per_operation"]
+    // Half of the operations are broadcasts, and each of them takes two messages.
+    #expect((0.7...1.3).contains(try #require(measure?["max"] as? Double)))
+  }
+
+  @Test(
+    "A defect is named",
+    arguments: [
+      ("refuses-topology", "broadcast", Int32(1), "expected the type `topology_ok`"),
+      ("ignores-topology", "broadcast", 2, "n0 had not answered `topology`"),
+      ("refuses-reads", "broadcast", 2, "answered none of the reads"),
+      ("storms", "broadcast", 1, "messages of the type `tell`"),
+      ("storms-service", "echo", 1, "messages of the type `write`"),
+      ("floods", "echo", 1, "50,000 messages within 100 ms, the last of the type `tell`"),
+      ("invents-offsets", "kafka", 1, "returned 999999 as the committed offset"),
+      ("invents-late", "broadcast", 1, "returned the element 999999"),
+      ("crashes", "echo", 1, "python3 died of SIGSEGV"),
+    ])
+  func defects(mode: String, workload: String, status: Int32, words: String) throws {
+    let answer = try Self.run(mode, workload, nodes: workload == "kafka" ? 1 : 3)
+    #expect(answer.status == status)
+    #expect(answer.text.contains(words), "\(answer.text)")
+  }
+
+  @Test("Shrinking ends the run at a wrong answer, although that is found after the run")
+  func shrinksTime() throws {
+    try Tool.within { folder in
+      _ = try Self.run("invents-late", "broadcast", nodes: 1, ["--out", "small.yaml"], verb: "shrink", in: folder)
+      #expect(try String(contentsOfFile: "\(folder)/small.yaml", encoding: .utf8).contains(/duration: 3\D?\d/))
+    }
+  }
+
+  @Test("An isolated node reads only the files that it is given", .enabled(if: ServerRun.isPossible))
+  func isolation() throws {
+    try Tool.within { (other: String) throws -> Void in
+      try "".write(toFile: "\(other)/note", atomically: true, encoding: .utf8)
+      // The node opens this path without the question mark, so that the command does not name the file.
+      func run(_ setting: String) throws -> Tool.Answer {
+        try Self.run("'\(other)/note?'", "echo", nodes: 1, "cluster.program.\(setting)")
+      }
+      let hidden = try run("isolated=true")
+      #expect(hidden.status == 1 && hidden.text.contains("its `mounts`"), "\(hidden.text)")
+      for setting in ["isolated=false", "environment={FOLDER: \(other)}"] {
+        #expect(try run(setting).status == 0, "\(setting)")
+      }
+    }
+  }
+
+  @Test("An operation that the protocol does not have is refused", arguments: ["add", "append", "delete"])
+  func mix(operation: String) throws {
+    let answer = try Self.run("plain", "lin-kv", "workload.mix={\(operation): 50%, get: 50%}")
+    #expect(answer.status == 65)
+    #expect(answer.text.contains("have no operation '\(operation)'; expected get, put or cas"), "\(answer.text)")
+  }
+
+  @Test("A run in real time says so with --quiet and in its JUnit file")
+  func realTime() throws {
+    try Tool.within { folder in
+      let options = [
+        "--set", "cluster.program.time=real", "--set", "workload.timeout=5s", "--quiet", "--junit", "junit.xml",
+      ]
+      let answer = try Self.run("plain", "echo", nodes: 1, options, in: folder)
+      #expect(answer.errors.contains("ran in real time"))
+      #expect(try String(contentsOfFile: "\(folder)/junit.xml", encoding: .utf8).contains("ran in real time"))
+    }
+  }
+
+  @Test("A run is executed once, also for its page and its event log")
+  func once() throws {
+    try Tool.within { folder in
+      let options = [
+        "--set", "cluster.program.environment={STARTS: \(folder)/starts}", "--set",
+        "cluster.program.isolated=false", "--log",
+      ]
+      #expect(try Self.run("plain", "echo", nodes: 1, options, in: folder).output.contains("n0 ← c1 request"))
+      let files = try Tool.files(in: folder).mapValues { String(decoding: $0, as: UTF8.self) }
+      #expect(files["starts"] == "start\n")
+      let page = try #require(files.first { $0.key.hasSuffix("report.html") })
+      #expect(!page.value.contains("could not be repeated"))
+    }
+  }
+
+  @Test("A shrunk scenario has relative paths, and fails in another place too")
+  func shrink() throws {
+    try Tool.within { folder in
+      try FileManager.default.createDirectory(atPath: "\(folder)/here", withIntermediateDirectories: true)
+      let options = ["--out", "small/s.yaml"]
+      #expect(try Self.run("crashes", "echo", nodes: 1, options, verb: "shrink", in: "\(folder)/here").status == 0)
+      try FileManager.default.moveItem(atPath: "\(folder)/here", toPath: "\(folder)/there")
+      #expect(try Tool.run("run", "there/small/s.yaml", in: folder).text.contains("died of SIGSEGV"))
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import Foundation
+import Testing
+
+/// The built program, run as a user runs it.
+struct Tool {
+  struct Answer {
+    let status: Int32
+    let output: String
+    let errors: String
+
+    var lines: [String] { output.split(separator: "\n").map(String.init) }
+    /// All that the program has printed, on one line and with plain spaces.
+    var text: String { (output + errors).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
+  }
+
+  /// The program is next to the test's own executable.
+  static let path = URL(fileURLWithPath: CommandLine.arguments[0]).resolvingSymlinksInPath()
+    .deletingLastPathComponent().appendingPathComponent("faultline").path
+
+  /// The program for maintainers.
+  static let lab = path + "-lab"
+
+  static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+    .deletingLastPathComponent().deletingLastPathComponent().path
+
+  static let leaderCrash = "\(root)/scenarios/raft/leader-crash.yaml"
+
+  /// The environment that the launcher sets.
+  static let environment = ProcessInfo.processInfo.environment.merging(["FAULTLINE_COMMAND": "./faultline"]) { $1 }
+
+  /// - Parameter environment: variables to add to the test's own.
+  @discardableResult
+  static func run(
+    _ arguments: String..., in folder: String? = nil, environment: [String: String] = [:]
+  ) throws -> Answer {
+    try run(arguments, in: folder, environment: environment)
+  }
+
+  @discardableResult
+  static func run(
+    _ arguments: [String], in folder: String? = nil, environment: [String: String] = [:], program: String = path
+  ) throws -> Answer {
+    let process = Process()
+    process.executableURL = URL(fileURLWithPath: program)
+    process.arguments = arguments
+    process.environment = Self.environment.merging(environment) { $1 }
+    if let folder { process.currentDirectoryURL = URL(fileURLWithPath: folder) }
+    // Files instead of pipes, so that the test need not read both at once.
+    let place = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { for end in [".out", ".err"] { try? FileManager.default.removeItem(atPath: place + end) } }
+    for (end, assign) in [(".out", { process.standardOutput = $0 }), (".err", { process.standardError = $0 })]
+      as [(String, (FileHandle) -> Void)]
+    {
+      _ = FileManager.default.createFile(atPath: place + end, contents: nil)
+      assign(FileHandle(forWritingAtPath: place + end)!)
+    }
+    process.standardInput = FileHandle.nullDevice
+    try process.run()
+    process.waitUntilExit()
+    func text(_ end: String) -> String {
+      String(decoding: FileManager.default.contents(atPath: place + end) ?? Data(), as: UTF8.self)
+    }
+    return Answer(
+      status: process.terminationReason == .exit ? process.terminationStatus : 1000 + process.terminationStatus,
+      output: text(".out"), errors: text(".err"))
+  }
+
+  /// Calls `body` with a temporary folder, which is removed afterward.
+  static func within<Result>(_ body: (String) throws -> Result) throws -> Result {
+    let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { try? FileManager.default.removeItem(atPath: folder) }
+    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    return try body(folder)
+  }
+
+  /// Makes an executable copy of a file. Another process writes it: if this one did, a child that another test is starting
+  /// would hold the file open for a moment, and running it would fail with "Text file busy".
+  static func install(_ source: String, as path: String) throws {
+    let answer = try run(["-m", "755", source, path], program: "/usr/bin/install")
+    try #require(answer.status == 0, "\(answer.errors)")
+  }
+
+  static func install(script: String, as path: String) throws {
+    try within { folder in
+      try Data(script.utf8).write(to: URL(fileURLWithPath: "\(folder)/script"))
+      try install("\(folder)/script", as: path)
+    }
+  }
+
+  static func object(_ line: String) throws -> [String: Any] {
+    try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
+  }
+
+  /// Every file below a folder with its bytes, by path.
+  static func files(in folder: String) throws -> [String: Data] {
+    var files: [String: Data] = [:]
+    for path in try FileManager.default.subpathsOfDirectory(atPath: folder) {
+      var isFolder: ObjCBool = false
+      _ = FileManager.default.fileExists(atPath: "\(folder)/\(path)", isDirectory: &isFolder)
+      if !isFolder.boolValue { files[path] = FileManager.default.contents(atPath: "\(folder)/\(path)") }
+    }
+    return files
+  }
+}

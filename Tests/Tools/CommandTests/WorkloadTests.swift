@@ -1,0 +1,77 @@
+import Foundation
+import Testing
+
+/// One workload runs with several kinds of programs, and `check` gives the same verdict on its history.
+@Suite("Workloads and their clients")
+struct WorkloadTests {
+  private static func history(in folder: String) throws -> String {
+    "\(folder)/" + (try #require(try Tool.files(in: folder).keys.first { $0.contains("history.jsonl") }))
+  }
+
+  /// One server whose disk acknowledges syncs without doing them, and which loses power after the last operation.
+  private static func runWithLoss(_ options: String..., in folder: String) throws -> Tool.Answer {
+    let scenario = """
+      {faultline: 1, name: lost, duration: 8s, cluster: {nodes: 1, program: raft-kv}, disks: {budget: unlimited},
+      on_violation: continue, workload: {rate: 50/s, stop: 3s}, expect: [linearizable],
+      faults: [{at: 2s, for: 2500ms, disk: {nodes: all, lost: 100%}}, {at: 4s, for: 1s, power: n1}]}
+      """
+    try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
+    return try Tool.run(["run", "s.yaml"] + options.flatMap { ["--set", $0] }, in: folder)
+  }
+
+  @Test(
+    "The counter of raft-kv is right under faults, unless a disk loses what it has synced",
+    arguments: [false, true])
+  func counter(loses: Bool) throws {
+    try Tool.within { (folder: String) throws -> Void in
+      let run =
+        loses
+        ? try Self.runWithLoss("workload.type=counter", "workload.final_reads=7s", in: folder)
+        : try Tool.run("run", "\(Tool.root)/scenarios/workloads/counter.yaml", in: folder)
+      #expect(run.text.contains(loses ? "✗ linearizable" : "✓ linearizable"), "\(run.text)")
+      let check = try Tool.run("check", "--workload", "counter", try Self.history(in: folder))
+      #expect(check.status == (loses ? 1 : 0), "\(check.text)")
+      #expect(check.text.contains("no-addition-is-lost") == loses)
+    }
+  }
+
+  @Test(
+    "A server repeats identifiers after a power failure unless it syncs its count",
+    .enabled(if: ServerRun.isPossible), arguments: [true, false])
+  func identifiers(syncs: Bool) throws {
+    let program = """
+      file = os.open('count', os.O_RDWR | os.O_CREAT)
+      os.sync()
+      count = int(os.pread(file, 9, 0) or 0)
+      listener = create_server(('', 80))
+      while True:
+          with listener.accept()[0] as peer:
+              count += 1
+              os.pwrite(file, b'%d' % count, 0)
+              \(syncs ? "os.fsync(file)" : "pass")
+              peer.send(b'%d' % count)
+      """
+    let run = try ServerRun(
+      program, "cluster.server.client={generate: {command: [/bin/bash, -c, 'cat </dev/tcp/${server}/80']}}",
+      "workload={type: unique-ids, rate: 2/s, start: 1s, stop: 18s}", "faults=[{at: 8s, for: 1s, power: n1}]")
+    #expect(run.answer.status == (syncs ? 0 : 1), "\(run.text)")
+    #expect(run.text.contains("identifiers-are-unique") != syncs)
+  }
+
+  @Test("Only final reads show that a power failure after the last operation has lost writes")
+  func finalReads() throws {
+    try Tool.within { (folder: String) throws -> Void in
+      #expect(try Self.runWithLoss(in: folder).text.contains("? linearizable"))
+      #expect(try Self.runWithLoss("workload.final_reads=7s", in: folder).text.contains("✗ linearizable"))
+      let late = try Tool.run("run", Tool.leaderCrash, "--set", "workload.final_reads=19950ms", in: folder)
+      #expect(late.status == 2 && late.text.contains("final reads; make it longer"), "\(late.text)")
+    }
+  }
+
+  @Test("`check` refuses an unknown workload, and a model beside a workload")
+  func refusals() throws {
+    let unknown = try Tool.run("check", "--workload", "lock", "-")
+    #expect(unknown.status == 64 && unknown.text.contains("unique-ids"))
+    #expect(try Tool.run("check", "--workload", "counter", "--model", "kv", "-").status == 64)
+  }
+}

@@ -1,0 +1,252 @@
+import FaultlineNode
+import FaultlineProcesses
+import Foundation
+import Testing
+
+/// A program in C that does what it is told, line by line, in a folder of its own.
+private final class Tool {
+  static let path: String? = {
+    let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
+      "Programs/tool.c")
+    let path = FileManager.default.temporaryDirectory.appendingPathComponent("tool-\(UUID().uuidString)").path
+    let compiler = Process()
+    compiler.executableURL = URL(fileURLWithPath: "/usr/bin/env")
+    compiler.arguments = ["clang", "-O1", "-pthread", "-o", path, source.path]
+    guard (try? compiler.run()) != nil else { return nil }
+    compiler.waitUntilExit()
+    return compiler.terminationStatus == 0 ? path : nil
+  }()
+
+  let run = RunFolder()
+  let folder: NodeFolder
+  var machine: VirtualMachine
+  var process: any HostedProcess
+  /// In nanoseconds.
+  var now: Int64 = 0
+  private let command: ProcessCommand
+
+  /// - Parameter patience: after how many seconds the process counts as hanging.
+  init(seed: UInt64 = 1, shufflesThreads: Bool = false, patience: Int = 1) throws {
+    command = .init([try #require(Self.path)], shufflesThreads: shufflesThreads)
+    folder = run.folder(for: "n1")
+    machine = try VirtualMachine(folder: folder.path, patience: patience)
+    process = try machine.start(command, seed: seed, hasInput: true, mergesOutput: false)
+  }
+
+  func restart() throws {
+    machine = try VirtualMachine(folder: folder.path)
+    process = try machine.start(command, seed: 2, hasInput: true, mergesOutput: false)
+  }
+
+  /// Lets time pass until the process answers, and returns its answer, or why there is none.
+  func callAsFunction(_ line: String) -> String {
+    process.write(Array(line.utf8))
+    return answer()
+  }
+
+  func answer() -> String {
+    while true {
+      let turn = machine.run(monotonic: now, wall: 946_684_800_000_000_000 + now)
+      if let line = process.takeLines().first { return String(decoding: line, as: UTF8.self) }
+      if let end = process.end { return "\(end)" }
+      guard let next = turn.next else { return "waits" }
+      now = next
+    }
+  }
+}
+
+@Suite("Processes on virtual time", .enabled(if: VirtualMachine.obstacle == nil))
+struct HostedProcessTests {
+  @Test("A process sees the time that it is given")
+  func clock() throws {
+    let tool = try Tool()
+    #expect(tool("clock") == "1000.000000000 946684800")
+    tool.now = 2_500_000_000
+    #expect(tool("clock") == "1002.500000000 946684802")
+  }
+
+  @Test("Sleeping takes virtual time alone")
+  func sleep() throws {
+    let tool = try Tool()
+    let start = ContinuousClock.now
+    for _ in 0..<400 { #expect(tool("sleep") == "awake") }
+    #expect(tool.now >= 100_000_000_000)
+    #expect(start.duration(to: .now) < .seconds(50))
+  }
+
+  @Test("Random and process numbers follow from the seed")
+  func random() throws {
+    let numbers = try [1, 1, 2].map { try Tool(seed: $0)("random") }
+    #expect(numbers[0] == numbers[1])
+    #expect(numbers[0] != numbers[2])
+  }
+
+  @Test("Threads take turns in the same order each time, and in another one if the seed decides")
+  func threads() throws {
+    #expect(try Tool()("threads") == Tool(seed: 9)("threads"))
+    let orders = try (1...6).map { try Tool(seed: $0, shufflesThreads: true)("threads") }
+    #expect(Set(orders).count > 1)
+    #expect(try orders[0] == Tool(seed: 1, shufflesThreads: true)("threads"))
+  }
+
+  @Test("Alarms, child processes and shell commands run on virtual time")
+  func children() throws {
+    let tool = try Tool()
+    #expect(tool("child") == "child ended with 7")
+    #expect(tool.now >= 100_000_000)
+    #expect(tool("command") == "done")
+    #expect(tool.now >= 1_100_000_000)
+    #expect(tool("alarm") == "3 alarms")
+    #expect(tool.now >= 1_400_000_000)
+  }
+
+  @Test("Signals interrupt what they should, and nothing else")
+  func signals() throws {
+    let tool = try Tool()
+    #expect(tool("pending") == "signal 10")
+    // From here on, an alarm comes every 100 ms.
+    #expect(tool("alarm") == "3 alarms")
+    let start = tool.now
+    #expect(tool("rest") == "rested")
+    #expect(tool.now - start >= 1_000_000_000 && tool.now - start < 1_010_000_000)
+    #expect(tool("child") == "child ended with 7")
+    #expect(tool("random").contains(" "))
+  }
+
+  @Test("Descriptors of timers and signals become readable on virtual time")
+  func descriptors() throws {
+    let tool = try Tool()
+    #expect(tool("timerfd") == "3 expirations")
+    #expect(tool("signalfd") == "signal 14")
+    #expect(tool.now / 10_000_000 == 135)
+  }
+
+  @Test("A process can stop reading without any harm to the simulation")
+  func closedInput() throws {
+    let tool = try Tool()
+    #expect(tool("close") == "closed")
+    #expect(tool("clock") == "waits")
+  }
+
+  @Test("A thread can replace the program while others run")
+  func replacement() throws {
+    let tool = try Tool()
+    #expect(tool("replace") == "replaced")
+    #expect(tool.answer() == "ended with exit code 0")
+  }
+
+  @Test("Time passes for a process that looks at the clock without end")
+  func looks() throws {
+    #expect(try Tool()("look") == "looked")
+  }
+
+  @Test("A process that waits for another thread in a loop goes on, and the run is marked")
+  func spinning() throws {
+    let tool = try Tool(patience: 5)
+    #expect(tool("spin") == "flag is set")
+    #expect(
+      tool.machine.run(monotonic: tool.now, wall: tool.now).doubt
+        == "was interrupted while it computed without a system call")
+  }
+
+  @Test(
+    "A process that would hold up the simulation is reported",
+    arguments: [
+      (
+        "compute",
+        "used much processor time without a system call: it may be in an endless loop, or wait in a loop for another thread"
+      ),
+      (
+        "lock",
+        "was blocked in the system call flock, which cannot wait on virtual time, as for a file lock, a named pipe or a System V semaphore"
+      ),
+      ("exit", "ended with exit code 3"), ("crash", "was ended by signal 11 (Segmentation fault)"),
+    ])
+  func ends(line: String, end: String) throws {
+    let tool = try Tool()
+    #expect(tool(line) == end)
+    #expect(tool.process.takeErrors() == (line == "crash" ? ["about to crash"] : []))
+  }
+
+  @Test("A file keeps what was synced, and the caller decides when that is")
+  func syncs() throws {
+    let tool = try Tool()
+    #expect(tool("sync") == "waits")
+    let sync = try #require(tool.machine.takeSyncs().first)
+    tool.folder.copy(sync, generation: 1)
+    tool.machine.finish(sync.number, succeeded: true)
+    #expect(tool.answer() == "synced")
+    #expect(tool("write") == "written")
+    #expect(tool("read") == "[synced written ]")
+
+    tool.folder.restore(to: 1)
+    try tool.restart()
+    #expect(tool("read") == "[synced ]")
+    #expect(tool("sync") == "waits")
+    tool.machine.finish(tool.machine.takeSyncs()[0].number, succeeded: false)
+    #expect(tool.answer() == "failed synced")
+
+    tool.folder.restore(to: 0)
+    try tool.restart()
+    #expect(tool("read") == "[]")
+  }
+
+  @Test("`sync` makes all files durable, and a new file does not get the content of an old one")
+  func allFiles() throws {
+    let tool = try Tool()
+    #expect(tool("sync all") == "waits")
+    tool.folder.copy(try #require(tool.machine.takeSyncs().first), generation: 1)
+    tool.folder.restore(to: 1)
+    try tool.restart()
+    #expect(tool("read") == "[all ]")
+
+    let file = "\(tool.folder.path)/file"
+    try FileManager.default.removeItem(atPath: file)
+    for name in ["a", "b", "c"] { try "new".write(toFile: "\(file)-\(name)", atomically: false, encoding: .utf8) }
+    tool.folder.restore(to: 1)
+    for name in ["a", "b", "c"] { #expect(try String(contentsOfFile: "\(file)-\(name)", encoding: .utf8).isEmpty) }
+  }
+
+  @Test("JSON keeps numbers of up to 38 digits")
+  func numbers() throws {
+    for text in ["18446744073709551617", "-5", "0.1", "12345678901234567890123456789012345678", "1"] {
+      #expect(try Value(json: Array(text.utf8)).json == text)
+    }
+    #expect(try Value(json: Array("18446744073709551617".utf8)) != Value(json: Array("18446744073709551616".utf8)))
+    #expect(throws: (any Error).self) { try Value(json: Array("{\"a\":}".utf8)) }
+  }
+
+  @Test("A file that cannot be executed is an error that names it")
+  func noProgram() {
+    #expect {
+      try VirtualMachine(folder: "/tmp").start(.init(["/nowhere"]), seed: 1, hasInput: true, mergesOutput: false)
+    } throws: {
+      "\($0)" == "cannot start '/nowhere': No such file or directory"
+    }
+  }
+}
+
+@Suite("Processes in real time")
+struct RealTimeProcessTests {
+  @Test("A process answers, and its children end with it")
+  func children() throws {
+    let run = RunFolder()
+    let marker = "31\(Int.random(in: 100_000...999_999))"
+    let machine = RealTimeMachine(folder: run.folder(for: "n1").path, since: .init())
+    let command = ProcessCommand(["/bin/sh", "-c", "sleep \(marker) & read line; echo got $line; wait"])
+    var process: (any HostedProcess)? = try machine.start(command, seed: 1, hasInput: true, mergesOutput: false)
+    process?.write(Array("hello".utf8))
+    var lines: [[UInt8]] = []
+    var now: Int64 = 0
+    while lines.isEmpty, now < 10_000_000_000 {
+      now = machine.run(monotonic: now, wall: now).next ?? now
+      lines = process?.takeLines() ?? []
+    }
+    #expect(lines == [Array("got hello".utf8)])
+    process = nil
+    let processes = try FileManager.default.contentsOfDirectory(atPath: "/proc").compactMap {
+      try? String(contentsOfFile: "/proc/\($0)/cmdline", encoding: .utf8)
+    }
+    #expect(!processes.contains { $0.hasPrefix("sleep\0\(marker)") })
+  }
+}
