@@ -11,6 +11,8 @@ public enum FreedMemory {
     #if canImport(Glibc)
     _ = mallopt(M_TRIM_THRESHOLD, 256 << 20)
     _ = mallopt(M_TOP_PAD, 64 << 20)
+    // Otherwise large arrays are mapped and unmapped in each run, unless the heap happens to have room for them.
+    _ = mallopt(M_MMAP_THRESHOLD, 32 << 20)
     #endif
   }
 }
