@@ -212,9 +212,11 @@ package struct Run: Sendable {
       findings: (isComplete ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now)) + shortcomings,
       explanation: explanation, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
-      startedFiles: processes?.startedFiles,
+      startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
       checkpoints: checkpoints)
-    if let remark = companion?.remark, let first = result.findings.firstIndex(where: { $0.outcome != .held }) {
+    if let remark = companion?.remark ?? processes?.remark,
+      let first = result.findings.firstIndex(where: { $0.outcome != .held })
+    {
       result.findings[first].detail += " (\(remark))"
     }
     result.completeTelemetry(telemetry, healing)
@@ -334,6 +336,7 @@ package struct RunResult: Hashable, Sendable {
   package let notRepeatable: String?
   /// The real paths that may name an executable file or a script of the run; nil without real processes.
   package let startedFiles: Set<String>?
+  package let approximations: [Approximation]
   /// Intermediate states of the run, for comparison with a replay.
   package let checkpoints: [Checkpoint]
   package internal(set) var recordedTrace: RecordedTrace?

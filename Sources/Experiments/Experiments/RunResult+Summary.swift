@@ -46,6 +46,7 @@ extension RunResult {
       summary.service = ServiceSlice.over(recording, duration: scenario.duration)
     }
     summary.notRepeatable = notRepeatable
+    summary.approximations = approximations
     summary.replay = replay
     return summary
   }

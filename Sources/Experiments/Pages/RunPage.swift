@@ -41,6 +41,7 @@ package struct RunPage {
         if isMesh { topology(&html) }
         if !isFailure, record.trace != nil { messages(&html) }
         output(&html)
+        approximations(&html)
         RunTables(record, story).write(into: &html)
       },
       after: { html in
@@ -81,6 +82,17 @@ package struct RunPage {
     html.element("section class=\"lacking\" id=\"lacking\"") { html in
       html.element("h2", "What is not shown")
       for sentence in record.lacking { html.element("p", sentence) }
+    }
+  }
+
+  private func approximations(_ html: inout Markup) {
+    guard !summary.approximations.isEmpty else { return }
+    html.element("section id=\"approximations\"") { html in
+      html.element("h2", "Where the machines differed from Linux")
+      html.table(
+        rows: summary.approximations.map {
+          [.text($0.what), .text($0.processes.joined(separator: ", ")), .text($0.hosts.joined(separator: ", "))]
+        })
     }
   }
 

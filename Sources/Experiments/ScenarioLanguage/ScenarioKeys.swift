@@ -205,6 +205,10 @@ extension ClockProfile {
   ) {
     keys.keys
     Key(
+      "start", ["type": "string", "pattern": #"^\d{4}-\d\d-\d\d(T\d\d:\d\d:\d\dZ)?$"#],
+      "What the wall clocks show when the run starts: `2027-03-01` or `2027-03-01T12:00:00Z`, from 1980 to 2199. Traces and metrics keep their own times."
+    ).otherwise("`2000-01-01`")
+    Key(
       "hosts", ScenarioSchema.some(hostKeys),
       "Exceptions for the clocks of some hosts: `- {nodes: [n1], fast: 2%}`. Each needs `fast`, `slow` or `drift`, and can have an `offset`."
     )

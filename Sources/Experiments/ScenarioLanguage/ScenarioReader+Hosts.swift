@@ -21,7 +21,7 @@ extension ScenarioReader {
   static func clocks(_ field: Field?, _ hosts: Hosts) throws(ScenarioError) -> Scenario.PerHost<ClockProfile> {
     var clocks = Scenario.PerHost(base: ClockProfile.exact)
     guard let field else { return clocks }
-    let fields = try FieldReader(field.value, name: field.name, keys: ClockProfile.keys.names + ["hosts"])
+    let fields = try FieldReader(field.value, name: field.name, keys: ClockProfile.keys.names + ["start", "hosts"])
     clocks.base = try ClockProfile.keys.read(fields)
     for exception in try exceptions(
       fields.optional("hosts"), ClockProfile.hostKeys, over: clocks.base, hosts, nodesOnly: false,

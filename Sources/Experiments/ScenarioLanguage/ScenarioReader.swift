@@ -76,6 +76,7 @@ package enum ScenarioReader {
     scenario.network = try network(fields.optional("network"), hosts)
     (scenario.disks, scenario.diskBudget) = try disks(fields.optional("disks"), nodeDisks: nodeDisks, hosts)
     scenario.clocks = try clocks(fields.optional("clocks"), hosts)
+    if let start = fields.optional("clocks")?.inner("start") { scenario.clockStart = try StartDate.read(start) }
     if fields.optional("telemetry")?.inner("sampler") == nil,
       let sampler = scenario.cluster.program.settings.usualSampler(lasting: scenario.duration)
     {

@@ -18,7 +18,8 @@ package enum ScenarioWriter {
     lines.perHost("disks", scenario.disks, more: [("budget", scenario.diskBudget.rawValue)]) {
       DiskChange.keys.write($0.everything)
     }
-    lines.perHost("clocks", scenario.clocks, ClockProfile.hostKeys.write)
+    let start = scenario.clockStart == .zero ? [] : [("start", StartDate.text(scenario.clockStart))]
+    lines.perHost("clocks", scenario.clocks, more: start, ClockProfile.hostKeys.write)
     if scenario.resources != ResourceProfile() {
       lines.add("resources", Spelling.map(ResourceProfile.keys.write(scenario.resources)))
     }

@@ -16,7 +16,7 @@ struct LogOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "With --log: print only this kind: message, timer, disk, operation, process or fault; may be repeated.",
+      "With --log: print only this kind: message, timer, disk, operation, process, fault, or call for the system calls of real processes, which are left out otherwise; may be repeated.",
       valueName: "kind"))
   var logKind: [LogEntry.Kind] = []
 
@@ -25,6 +25,8 @@ struct LogOptions: ParsableArguments {
 
   @Option(help: ArgumentHelp("With --log: end at this moment.", valueName: "time"))
   var logUntil: VirtualTime?
+
+  var logsCalls: Bool { logKind.contains(.call) }
 
   func validate() throws {
     let filters = !logNode.isEmpty || !logKind.isEmpty || logFrom != nil || logUntil != nil

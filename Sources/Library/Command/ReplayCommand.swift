@@ -56,7 +56,9 @@ struct ReplayCommand: AsyncParsableCommand {
     announce(folder)
     let log = logging.log ? try logging.printer(for: folder.scenario) : nil
     let start = ContinuousClock.now
-    let run = Run(folder.scenario, seed: folder.seed, telemetry: folder.hasOtherChoices ? nil : .off)
+    var telemetry = folder.hasOtherChoices ? TelemetryPlan(folder.scenario) : .off
+    telemetry.logsCalls = logging.logsCalls
+    let run = Run(folder.scenario, seed: folder.seed, telemetry: telemetry)
     // A changed run is another one, to which the tape does not apply.
     var follower = folder.hasOtherChoices ? nil : TapeFollower(folder.tape)
     let result = try? run.perform(

@@ -81,8 +81,9 @@ struct Runner {
     _ planned: PlannedRun, _ other: Twin.Trail?, _ display: ProgressDisplay
   ) throws -> RunSummary {
     let scenario = planned.file.scenario
-    let plan = TelemetryPlan(
+    var plan = TelemetryPlan(
       scenario, spans: !command.noTrace && store != nil, metrics: !command.noMetrics && store != nil)
+    plan.logsCalls = command.logging.logsCalls
     let start = ContinuousClock.now
     let output = try growingOutput(of: planned)
     let result: RunResult

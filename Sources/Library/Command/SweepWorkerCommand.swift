@@ -60,11 +60,15 @@ struct SweepWorkerCommand: ParsableCommand {
     return FailureFingerprint(promise: "", role: "", detail: summary.sentence).description
   }
 
-  /// The CPU time of this process, in nanoseconds.
+  /// The CPU time of this process and of the real processes of its finished runs, in nanoseconds.
   private static func cpu() -> Int64 {
     var time = timespec()
     clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
-    return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+    var children = rusage()
+    getrusage(__rusage_who_t(RUSAGE_CHILDREN.rawValue), &children)
+    let seconds = time.tv_sec + children.ru_utime.tv_sec + children.ru_stime.tv_sec
+    let microseconds = children.ru_utime.tv_usec + children.ru_stime.tv_usec
+    return Int64(seconds * 1_000_000_000 + microseconds * 1_000 + time.tv_nsec)
   }
 
   /// Ends this process as soon as the pipe from the sweep is closed, so that no worker is left, however the sweep ends.

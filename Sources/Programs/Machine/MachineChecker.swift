@@ -27,7 +27,14 @@ package struct MachineChecker: ProgramChecker {
     let host = program.host
     if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
     report.startedFiles.formUnion(host.startedFiles)
+    for (process, sentence) in host.approximations {
+      report.note(approximation: sentence, by: process, on: host.name)
+    }
     if report.notRepeatable == nil, let doubt = host.doubt { report.notRepeatable = "\(host.name) \(doubt)" }
+    if report.remark == nil, host.failure == nil, host.recentOutput.hasRejectedCertificate {
+      report.remark =
+        "\(host.name) wrote that a certificate is not yet valid; `clocks.start` sets the date of a run"
+    }
     if let failure = host.failure {
       let detail = "\(host.name) \(failure.detail)"
       switch failure.cause {

@@ -29,6 +29,9 @@ final class MachineHost: @unchecked Sendable {
   let network: MachineNetwork
   private let kind: Kind
   private let image: MachineImage?
+  private let limits: MachineLimits
+  /// It has to be set before the first start.
+  var logsCalls = false
   private let placeholders: [String: String]
   /// They are nil until the first start, so that the thread which runs the simulation creates them.
   private var machine: (any HostedMachine)?
@@ -59,11 +62,13 @@ final class MachineHost: @unchecked Sendable {
   // What the checker reads after each step.
   private(set) var failure: ProcessFailure?
   private(set) var startedFiles: [String] = []
+  private(set) var approximations: [(process: String, sentence: String)] = []
   /// Why a repetition of the run may differ; nil if it cannot.
   private(set) var doubt: String?
 
   /// - Parameter reachesOthers: whether its sockets can reach the other hosts.
-  init(_ index: Int, of cluster: MachineCluster, _ kind: Kind, reachesOthers: Bool) {
+  init(_ index: Int, of cluster: MachineCluster, _ kind: Kind, limits: MachineLimits, reachesOthers: Bool) {
+    self.limits = limits
     self.index = index
     self.cluster = cluster
     self.kind = kind
@@ -81,12 +86,12 @@ final class MachineHost: @unchecked Sendable {
   private func makeMachine() throws {
     switch kind {
     case .isolated(let image):
-      let isolated = try VirtualMachine(image, network)
+      let isolated = try VirtualMachine(image, network, limits: limits, logsCalls: logsCalls)
       machine = isolated
       disk = HostedDisk(NodeFolder(path: isolated.root, fixed: image.paths))
     case .shared(let run):
       let folder = run.folder(for: name)
-      machine = try VirtualMachine(folder: folder.path)
+      machine = try VirtualMachine(folder: folder.path, limits: limits, logsCalls: logsCalls)
       disk = HostedDisk(folder)
     case .realTime(let run, let start):
       let folder = run.folder(for: name)
@@ -119,16 +124,28 @@ final class MachineHost: @unchecked Sendable {
     runAt = .never
     timerAt = .never
     // If the power stays on, packets that are lost now are retransmitted once the process is up again.
-    if losesPower { network.stack.reboot() }
+    if losesPower {
+      network.stack.reboot()
+      virtual?.reboot()
+    }
     return takePackets()
   }
 
   private func takePackets() -> [(message: MachineMessage, to: Endpoint)] {
-    network.stack.transmit().compactMap { packet in
-      guard let host = cluster.host(at: packet.destination.ip) else { return nil }
-      return (.packet(PacketMessage(packet: packet)), Endpoint(NodeID(UInt32(host))))
+    var sent: [(message: MachineMessage, to: Endpoint)] = []
+    for packet in network.stack.transmit() {
+      let hop = network.stack.nextHop(of: packet)
+      let message = MachineMessage.packet(PacketMessage(packet: packet))
+      if let host = cluster.host(at: hop) {
+        sent.append((message, Endpoint(NodeID(UInt32(host)))))
+      } else if SocketAddress.isGroup(hop) {
+        sent += cluster.names.indices.filter { $0 != index }.map { (message, Endpoint(NodeID(UInt32($0)))) }
+      }
     }
+    return sent
   }
+
+  func takeCalls() -> [String] { virtual?.takeCalls() ?? [] }
 
   // MARK: Steps
 
@@ -155,6 +172,7 @@ final class MachineHost: @unchecked Sendable {
       }
       effects.append(.exit("the program ended"))
     }
+    approximations = virtual?.takeApproximations() ?? []
     let paths = machine?.takeStartedFiles() ?? []
     startedFiles = image.map { paths.compactMap($0.realPath(of:)) } ?? paths
   }
@@ -290,7 +308,9 @@ final class MachineHost: @unchecked Sendable {
   ///
   /// - Parameter subject: words before the description of the end.
   func exit(after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, subject: String = "") throws {
-    guard isAllowed || hasDiskError, !end.hangs else { throw failure(after: end, of: process, subject: subject) }
+    guard isAllowed || hasDiskError, end.limit == nil else {
+      throw failure(after: end, of: process, subject: subject)
+    }
     try log("(the process \(end))", isHighlighted: true)
     throw AllowedExit()
   }

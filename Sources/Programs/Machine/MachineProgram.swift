@@ -39,6 +39,7 @@ extension Scenario {
     func programs(_ variant: Variant?) -> [MachineProgram] {
       hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
     }
+    for host in hosts { host.logsCalls = telemetry.logsCalls }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
     plan.variants = variants.map(programs)
     plan.system = MachineSystem(hosts)
@@ -89,6 +90,7 @@ final class MachineSystem: OperatingSystem {
     return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
   }
 
+  func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
   func setDisk(of process: Int, isFull: Bool) { hosts[process].isDiskFull = isFull }
 }
 

@@ -10,6 +10,15 @@ extension NetworkStack {
     return sockets.count - 1
   }
 
+  /// Opens a socket that gets a copy of each datagram of an IP protocol.
+  package mutating func open(raw ipProtocol: UInt16) -> Int {
+    let socket = open(isStream: false)
+    sockets[socket].rawProtocol = ipProtocol
+    sockets[socket].local.port = ipProtocol
+    bound.append(socket)
+    return socket
+  }
+
   package mutating func configure(_ socket: Int, _ options: SocketOptions) {
     sockets[socket].options = options
     sockets[socket].connection?.options = options
@@ -30,6 +39,10 @@ extension NetworkStack {
     sockets[socket].connection?.unread.count ?? sockets[socket].datagrams.first?.payload.count ?? 0
   }
 
+  package func unsentBytes(of socket: Int) -> Int { sockets[socket].connection?.unacknowledged.count ?? 0 }
+  /// The datagram that `receive` returns next.
+  package func nextDatagram(of socket: Int) -> Packet? { sockets[socket].datagrams.first }
+
   /// Throws the error that is pending, which clears it.
   package mutating func takeError(of socket: Int) throws(SocketError) {
     try sockets[socket].connection?.takeError()
@@ -39,8 +52,10 @@ extension NetworkStack {
   // MARK: Addresses and connections
 
   package mutating func bind(_ socket: Int, to address: SocketAddress) throws(SocketError) {
+    let isAllowed = address.ip == SocketAddress.any || isLocal(address.ip) || SocketAddress.isGroup(address.ip)
+    guard isAllowed || sockets[socket].options.bindsAnyAddress else { throw .addressNotAvailable }
+    guard sockets[socket].rawProtocol == nil else { return sockets[socket].local.ip = address.ip }
     guard sockets[socket].local.port == 0 else { throw .invalid }
-    guard address.ip == SocketAddress.any || isLocal(address.ip) else { throw .addressNotAvailable }
     var new = sockets[socket]
     new.local = SocketAddress(ip: address.ip, port: address.port == 0 ? try freePort() : address.port)
     guard !bound.contains(where: { new.conflicts(with: sockets[$0]) }) else { throw .addressInUse }
@@ -78,14 +93,25 @@ extension NetworkStack {
   /// Gives the socket a port if it has none, and returns the addresses of its packets to `address`.
   private mutating func route(_ socket: Int, to address: SocketAddress) throws(SocketError) -> Packet {
     let target = address.ip == SocketAddress.any ? SocketAddress.loopback : address.ip
-    guard isLocal(target) || isReachable(target) else { throw .networkUnreachable }
+    let (isStream, raw) = (sockets[socket].isStream, sockets[socket].rawProtocol)
+    // A datagram socket can be connected to any address. Programs do that to learn their own.
+    guard isLocal(target) || canSend(to: target) && !SocketAddress.isGroup(target) || !isStream && target >> 24 != 0
+    else { throw .networkUnreachable }
+    guard !SocketAddress.isBroadcast(target) || sockets[socket].options.mayBroadcast else {
+      throw .permissionDenied
+    }
     if sockets[socket].local.port == 0 { try bind(socket, to: sockets[socket].local) }
     var source = sockets[socket].local
-    if source.ip == SocketAddress.any {
+    if source.ip == SocketAddress.any || SocketAddress.isGroup(source.ip) {
       source.ip = target >> 24 == 127 ? SocketAddress.loopback : isLocal(target) ? target : ip
     }
-    guard isLocal(target) || source.ip == ip else { throw .invalid }
-    return Packet(.datagram, from: source, to: SocketAddress(ip: target, port: address.port))
+    guard isLocal(target) || SocketAddress.isOnLink(source.ip) else { throw .invalid }
+    return Packet(
+      raw == nil ? .datagram : .raw, from: source, to: SocketAddress(ip: target, port: raw ?? address.port))
+  }
+
+  private func canSend(to target: UInt32) -> Bool {
+    isReachable(target) || isReachable(ip) && (SocketAddress.isOnLink(target) || SocketAddress.isGroup(target))
   }
 
   /// - Parameter address: nil makes a UDP socket forget its peer.
@@ -119,18 +145,43 @@ extension NetworkStack {
   // MARK: Data
 
   /// Returns the number of bytes that were taken.
-  package mutating func send(_ socket: Int, _ bytes: UnsafeRawBufferPointer, to address: SocketAddress? = nil)
-    throws(SocketError) -> Int
-  {
+  ///
+  /// - Parameter complete: sets further fields of a datagram.
+  package mutating func send(
+    _ socket: Int, _ bytes: UnsafeRawBufferPointer, to address: SocketAddress? = nil,
+    complete: (inout Packet) -> Void = { _ in }
+  ) throws(SocketError) -> Int {
     if let count = try sockets[socket].connection?.write(bytes) { return count }
     guard !sockets[socket].isStream else { throw .brokenPipe }
     guard let address = address ?? sockets[socket].remote else { throw .noDestination }
     guard bytes.count <= Self.largestDatagram else { throw .messageTooLong }
     try takeError(of: socket)
     var datagram = try route(socket, to: address)
+    let target = datagram.destination.ip
     datagram.payload = Array(bytes)
+    complete(&datagram)
+    guard isLocal(target) || canSend(to: target), isLocal(datagram.source.ip) else { throw .networkUnreachable }
+    guard datagram.destination.port != 0 else { throw .invalid }
+    if isLocal(target) {
+      // In Linux, such a datagram has arrived when the call returns.
+      receive(datagram)
+      return bytes.count
+    }
     outgoing.append(datagram)
+    if SocketAddress.isBroadcast(target)
+      || SocketAddress.isMulticast(target) && sockets[socket].options.loopsMulticast
+    {
+      looped.append((datagram, clock + Self.loopbackTime))
+    }
     return bytes.count
+  }
+
+  /// Lets a socket for datagrams receive these bytes from the host itself.
+  package mutating func deliver(_ bytes: UnsafeRawBufferPointer, to socket: Int) {
+    var datagram = Packet(.datagram, from: sockets[socket].local, to: sockets[socket].local)
+    datagram.payload = Array(bytes)
+    sockets[socket].datagrams.append(datagram)
+    changed.append(socket)
   }
 
   /// Returns the number of bytes, which for a datagram can be more than there was room for, and a datagram's sender.
@@ -167,6 +218,7 @@ extension NetworkStack {
   /// A connection stays until it has delivered what the program has written.
   package mutating func close(_ socket: Int) {
     guard sockets[socket].connection?.close(resets: false, at: clock, &outgoing) == nil else { return }
+    for group in sockets[socket].groups { try? leave(socket, group: group) }
     for other in bound where sockets[other].listener == socket {
       sockets[other].connection?.close(resets: true, at: clock, &outgoing)
     }

@@ -1,12 +1,12 @@
 import FaultlinePrimitives
 
-/// The TCP and UDP sockets of one host, as a value without input and output of its own.
+/// The TCP, UDP and raw sockets of one host, as a value without input and output of its own.
 ///
 /// The owner sets `clock`, passes the calls of programs and the packets that arrive, and then sends what `transmit` returns.
 /// It calls `transmit` again at the `deadline`. Sockets are numbered from 0, and no number is used twice.
 package struct NetworkStack: Sendable {
   /// How long a packet from the host to itself takes. Without this, two local programs could keep time from advancing.
-  private static let loopbackTime = Nanoseconds.microseconds(10)
+  static let loopbackTime = Nanoseconds.microseconds(10)
   /// The most datagrams that wait in a socket.
   private static let mostDatagrams = 256
 
@@ -20,7 +20,11 @@ package struct NetworkStack: Sendable {
   var bound: [Int] = []
   var outgoing: [Packet] = []
   var portsChosen = 0
-  private var looped: [(packet: Packet, due: Instant)] = []
+  var additionalAddresses: [UInt32] = []
+  /// The multicast groups of all sockets, once for each of them.
+  var memberships: [UInt32] = []
+  var neighbors: [Neighbor] = []
+  var looped: [(packet: Packet, due: Instant)] = []
   var changed: [Int] = []
   /// When `transmit` has to be called next, as of its last call.
   package private(set) var deadline = Instant.never
@@ -30,7 +34,9 @@ package struct NetworkStack: Sendable {
     self.isReachable = isReachable
   }
 
-  func isLocal(_ other: UInt32) -> Bool { other == ip || other >> 24 == 127 || other == SocketAddress.ipv6Loopback }
+  func isLocal(_ other: UInt32) -> Bool {
+    other == ip || other >> 24 == 127 || other == SocketAddress.ipv6Loopback || additionalAddresses.contains(other)
+  }
 
   /// Returns the sockets that have new data or new events since the last call.
   package mutating func takeChangedSockets() -> [Int] { exchange(&changed, with: []) }
@@ -45,6 +51,9 @@ package struct NetworkStack: Sendable {
   package mutating func reboot() {
     for number in bound { sockets[number] = Socket(isStream: true) }
     bound = []
+    additionalAddresses = []
+    memberships = []
+    neighbors = []
     outgoing = []
     looped = []
     changed = []
@@ -56,6 +65,7 @@ package struct NetworkStack: Sendable {
   /// Fires the timers that are due, and returns the packets for other hosts.
   package mutating func transmit() -> [Packet] {
     while let first = looped.first, first.due <= clock { receive(looped.removeFirst().packet) }
+    if !neighbors.isEmpty { expireNeighbors() }
     deadline = .never
     var closed: [Int] = []
     for number in bound {
@@ -68,15 +78,27 @@ package struct NetworkStack: Sendable {
     for packet in exchange(&outgoing, with: []) {
       if isLocal(packet.destination.ip) {
         looped.append((packet, clock + Self.loopbackTime))
-      } else {
+      } else if resolve(packet) {
         packets.append(packet)
       }
+    }
+    if !neighbors.isEmpty {
+      let asked = askForNeighbors()
+      packets += asked.requests
+      deadline = min(deadline, asked.deadline)
     }
     deadline = min(deadline, looped.first?.due ?? .never)
     return packets
   }
 
   package mutating func receive(_ packet: Packet) {
+    if packet.kind == .arpRequest || packet.kind == .arpReply { return receive(arp: packet) }
+    let target = packet.destination.ip
+    guard isLocal(target) || SocketAddress.isBroadcast(target) || memberships.contains(target) else { return }
+    if packet.kind == .raw || SocketAddress.isGroup(target) {
+      for number in receivers(of: packet, isStream: false) { enqueue(packet, at: number) }
+      return
+    }
     let isStream = packet.kind != .datagram && packet.kind != .unreachable
     if isStream, let number = connection(packet.connection, packet.destination, packet.source) {
       return pass(packet, to: number)
@@ -86,12 +108,14 @@ package struct NetworkStack: Sendable {
       return
     }
     guard !isStream else { return beginHandshake(packet, at: number) }
-    if packet.kind == .unreachable {
-      sockets[number].isRefused = sockets[number].remote != nil
-    } else if sockets[number].datagrams.count < Self.mostDatagrams {
-      sockets[number].datagrams.append(packet)
-    }
+    guard packet.kind == .unreachable else { return enqueue(packet, at: number) }
+    sockets[number].isRefused = sockets[number].remote != nil
     changed.append(number)
+  }
+
+  private mutating func enqueue(_ datagram: Packet, at socket: Int) {
+    if sockets[socket].datagrams.count < Self.mostDatagrams { sockets[socket].datagrams.append(datagram) }
+    changed.append(socket)
   }
 
   /// A middlebox has answered an outgoing packet by resetting its connection at both ends.
@@ -107,13 +131,18 @@ package struct NetworkStack: Sendable {
     }
   }
 
-  /// The listener or UDP socket for a packet. If several share the port, the sender's port decides.
-  private func receiver(of packet: Packet, isStream: Bool) -> Int? {
-    let matching = bound.filter { number in
+  private func receivers(of packet: Packet, isStream: Bool) -> [Int] {
+    bound.filter { number in
       let socket = sockets[number]
       return socket.local.port == packet.destination.port && socket.covers(packet.destination.ip)
+        && (socket.rawProtocol != nil) == (packet.kind == .raw)
         && (isStream ? socket.backlog != nil : !socket.isStream && socket.remote ?? packet.source == packet.source)
     }
+  }
+
+  /// The listener or UDP socket for a packet. If several share the port, the sender's port decides.
+  private func receiver(of packet: Packet, isStream: Bool) -> Int? {
+    let matching = receivers(of: packet, isStream: isStream)
     guard !matching.isEmpty else { return nil }
     return matching.first { sockets[$0].remote != nil } ?? matching[Int(packet.source.port) % matching.count]
   }

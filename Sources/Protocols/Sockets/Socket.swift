@@ -4,6 +4,7 @@ import FaultlinePrimitives
 package enum SocketError: Int32, Error, Sendable {
   case wouldBlock = 11
   case invalid = 22
+  case permissionDenied = 13
   case brokenPipe = 32
   case noDestination = 89
   case messageTooLong = 90
@@ -17,6 +18,7 @@ package enum SocketError: Int32, Error, Sendable {
   case notConnected = 107
   case timedOut = 110
   case connectionRefused = 111
+  case hostUnreachable = 113
   case alreadyInProgress = 114
   case inProgress = 115
 }
@@ -43,6 +45,10 @@ package struct SocketOptions: Sendable {
   package var resetsOnClose = false
   package var keepalive: (idle: Nanoseconds, interval: Nanoseconds, count: Int)?
   package var userTimeout: Nanoseconds?
+  package var mayBroadcast = false
+  package var loopsMulticast = true
+  /// `IP_FREEBIND`
+  package var bindsAnyAddress = false
 
   package init() {}
 }
@@ -66,6 +72,10 @@ struct Socket: Sendable {
   /// Whether `connect` has not yet returned the result of the handshake.
   var awaitsConnect = false
 
+  /// The IP protocol of a raw socket. It is also the socket's port.
+  var rawProtocol: UInt16?
+  /// The multicast groups that it has joined.
+  var groups: [UInt32] = []
   var datagrams: [Packet] = []
   /// Whether the peer of a UDP socket has reported that its port is closed.
   var isRefused = false
@@ -79,6 +89,7 @@ struct Socket: Sendable {
   /// Whether the two sockets cannot both have their local addresses.
   func conflicts(with other: Socket) -> Bool {
     guard isStream == other.isStream, local.port == other.local.port else { return false }
+    guard rawProtocol == nil, other.rawProtocol == nil else { return false }
     if options.reusesPort, other.options.reusesPort { return false }
     if options.reusesAddress, other.options.reusesAddress, other.backlog == nil { return false }
     return [local.ip, other.local.ip, SocketAddress.ipv6Loopback].contains { covers($0) && other.covers($0) }

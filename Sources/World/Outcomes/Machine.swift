@@ -31,3 +31,14 @@ package struct Machine: Hashable, Sendable, Codable {
     return found
   }
 }
+
+/// A way in which the machines of real processes have behaved otherwise than Linux.
+package struct Approximation: Hashable, Sendable, Codable {
+  /// One sentence.
+  package let what: String
+  /// The names of the processes that have met it, and those of their hosts.
+  package var processes: [String] = []
+  package var hosts: [String] = []
+
+  package init(_ what: String) { self.what = what }
+}

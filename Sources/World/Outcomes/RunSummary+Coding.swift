@@ -3,7 +3,7 @@ import FaultlineWorld
 /// The members of `summary.json`, in the order of its coding keys.
 extension RunSummary: Codable {
   private enum CodingKeys: String, CodingKey {
-    case scenario, description, seed, version, verdict, digest, live, machine
+    case scenario, description, seed, version, verdict, digest, live, machine, approximations
     case notRepeatable = "not_repeatable"
     case virtualNS = "virtual_ns"
     case wallNS = "wall_ns"
@@ -32,6 +32,7 @@ extension RunSummary: Codable {
     if !incidents.isEmpty { try json.encode(incidents, forKey: .incidents) }
     try json.encode(ByName(measures), forKey: .measures)
     try json.encode(ByName(marks), forKey: .marks)
+    if !approximations.isEmpty { try json.encode(approximations, forKey: .approximations) }
     try json.encodeIfPresent(machine, forKey: .machine)
     try json.encode(replay, forKey: .replay)
     try json.encodeIfPresent(file, forKey: .file)
@@ -58,6 +59,7 @@ extension RunSummary: Codable {
     notRepeatable = try json.decodeIfPresent(String.self, forKey: .notRepeatable)
     live = try json.decodeIfPresent(String.self, forKey: .live)
     machine = try json.decodeIfPresent(Machine.self, forKey: .machine)
+    try read(.approximations, into: &approximations)
     try read(.wallNS, into: &wallNS)
     try read(.events, into: &events)
     try read(.messages, into: &messages)

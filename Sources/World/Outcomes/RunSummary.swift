@@ -141,6 +141,7 @@ package struct RunSummary: Hashable, Sendable {
   package var notRepeatable: String?
   /// nil unless the nodes are real processes on virtual time.
   package var machine: Machine?
+  package var approximations: [Approximation] = []
   /// How real processes ran, such as "5 processes over gRPC"; nil for a simulated run.
   package var live: String?
   package var virtualNS: Int64 = 0

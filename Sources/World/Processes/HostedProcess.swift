@@ -64,12 +64,18 @@ package enum ProcessEnd: Equatable, CustomStringConvertible {
   case killed(signal: Int32)
   case computes
   case blocked(call: String)
+  /// The machine would have exceeded the member of `MachineLimits` with this name.
+  case exceeded(limit: String)
+  case killedOutside
 
-  /// Whether the process was killed because it would have held up the simulation.
-  package var hangs: Bool {
+  /// The limit of Faultline or of the real machine that has ended the process; nil if its program is the cause.
+  package var limit: String? {
     switch self {
-    case .exited, .killed: false
-    case .computes, .blocked: true
+    case .exited, .killed: nil
+    case .computes: "computing without a system call"
+    case .blocked(let call): "waiting in \(call)"
+    case .exceeded(let limit): "the \(limit) of a node"
+    case .killedOutside: "the real machine"
     }
   }
 
@@ -80,8 +86,10 @@ package enum ProcessEnd: Equatable, CustomStringConvertible {
     case .computes:
       "used much processor time without a system call: it may be in an endless loop, or wait in a loop for another thread"
     case .blocked(let call):
-      "was blocked in the system call \(call), which cannot wait on virtual time, "
-        + "as for a file lock, a named pipe or a System V semaphore"
+      "was blocked in the system call \(call), in a way that cannot wait on virtual time"
+    case .exceeded(let limit): "needed more than the node's `limits.\(limit)`"
+    case .killedOutside:
+      "was killed from outside of the simulation, perhaps because the real machine has no memory left"
     }
   }
 }

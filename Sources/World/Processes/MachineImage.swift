@@ -95,7 +95,7 @@ package struct MachineImage: Sendable {
       "/etc/hosts": "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
       "/etc/hostname": name + "\n",
       "/etc/resolv.conf": "",
-      "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n",
+      "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\nprotocols: files\nservices: files\n",
       "/etc/passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::\(Self.workingFolder):/bin/sh\n",
       "/etc/group": "root:x:0:\nfaultline:x:1000:\n",
       "/etc/machine-id": String(
@@ -104,12 +104,19 @@ package struct MachineImage: Sendable {
       "/etc/timezone": "Etc/UTC\n",
       "/sys/devices/system/cpu/online": "0\n",
       "/sys/devices/system/cpu/possible": "0\n",
+      "/sys/devices/system/cpu/present": "0\n",
+      "/sys/class/net/lo/mtu": "65536\n",
+      "/sys/class/net/eth0/mtu": "1500\n",
+      "/sys/class/net/eth0/operstate": "up\n",
+      "/sys/class/net/eth0/address": "02:00"
+        + [24, 16, 8, 0].map { String(format: ":%02x", (hosts.first { $0.name == name }?.ip ?? 0) >> $0 & 255) }
+        .joined() + "\n",
     ]
   }
 
   private static let links: KeyValuePairs = [
     "/dev/fd": "/proc/self/fd", "/dev/stdin": "fd/0", "/dev/stdout": "fd/1", "/dev/stderr": "fd/2",
-    "/dev/shm": "/run",
+    "/dev/shm": "/run", "/dev/ptmx": "pts/ptmx",
     "/var/run": "/run", "/var/lock": "/run", "/etc/localtime": "/usr/share/zoneinfo/Etc/UTC",
   ]
 
@@ -140,7 +147,7 @@ package struct MachineImage: Sendable {
         add(link == nil ? VT_MOUNT : VT_LINK, "\(mount.shown)/\(name)", link ?? "\(mount.real)/\(name)")
       }
     }
-    for device in ["null", "zero", "full", "random", "urandom"] {
+    for device in ["null", "zero", "full", "random", "urandom", "tty"] {
       add(VT_MOUNT, "/dev/\(device)", "/dev/\(device)")
     }
     for (path, text) in files { add(VT_FILE, path, text) }
@@ -150,7 +157,7 @@ package struct MachineImage: Sendable {
     for name in ((try? manager.contentsOfDirectory(atPath: "/etc")) ?? []).sorted() {
       add(VT_LINK, "/etc/\(name)", "/.etc/\(name)")
     }
-    for path in [Self.workingFolder, "/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
+    for path in [Self.workingFolder, "/dev/pts", "/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
     return entries
   }
 

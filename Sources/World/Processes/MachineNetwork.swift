@@ -16,6 +16,8 @@ package final class MachineNetwork {
       return Int64(try perform(&call))
     } catch {
       switch (error, call.address) {
+      case (.hostUnreachable, let address):
+        refusal = "reach \(address?.description ?? "an address"), which no host of the scenario has"
       case (.addressInUse, let address):
         refusal =
           "use port \((address ?? stack.localAddress(of: Int(call.socket))).port), which is in use on the same node"
@@ -35,8 +37,16 @@ package final class MachineNetwork {
     var result = 0
     switch call.operation {
     case VT_POLL: result = Int(stack.events(of: socket).rawValue)
-    case VT_SEND: result = try stack.send(socket, .init(start: call.bytes, count: call.count), to: call.address)
+    case VT_SEND:
+      result = try stack.send(socket, .init(start: call.bytes, count: call.count), to: call.address) { [call] in
+        if call.local_ip != 0 { $0.source.ip = call.local_ip }
+        ($0.timeToLive, $0.typeOfService) = (call.time_to_live, call.type_of_service)
+      }
     case VT_RECEIVE, VT_PEEK:
+      if let datagram = stack.nextDatagram(of: socket) {
+        call.local_ip = datagram.destination.ip
+        (call.time_to_live, call.type_of_service) = (datagram.timeToLive, datagram.typeOfService)
+      }
       (result, call.address) = try stack.receive(
         socket, into: .init(start: call.bytes, count: call.count), peeks: call.operation == VT_PEEK)
     case VT_OPEN_STREAM, VT_OPEN_DATAGRAM: result = stack.open(isStream: call.operation == VT_OPEN_STREAM)
@@ -52,6 +62,18 @@ package final class MachineNetwork {
     case VT_CONFIGURE: stack.configure(socket, SocketOptions(call.options))
     case VT_TAKE_ERROR: try stack.takeError(of: socket)
     case VT_COUNT_UNREAD: result = stack.unreadBytes(of: socket)
+    case VT_COUNT_UNSENT: result = stack.unsentBytes(of: socket)
+    case VT_OPEN_RAW: result = stack.open(raw: call.port)
+    case VT_JOIN_GROUP: try stack.join(socket, group: call.ip)
+    case VT_LEAVE_GROUP: try stack.leave(socket, group: call.ip)
+    case VT_DELIVER: stack.deliver(.init(start: call.bytes, count: call.count), to: socket)
+    case VT_ADD_ADDRESS: stack.add(address: call.ip)
+    case VT_REMOVE_ADDRESS: stack.remove(address: call.ip)
+    case VT_ANNOUNCE_ADDRESS: stack.announce(address: call.ip)
+    case VT_LIST_SOCKETS:
+      let room = UnsafeMutableBufferPointer(
+        start: call.bytes?.assumingMemoryBound(to: vt_socket_row.self), count: call.count)
+      result = room.update(fromContentsOf: stack.rows.prefix(call.count).map(vt_socket_row.init))
     default: throw .invalid
     }
     return result
@@ -65,6 +87,15 @@ extension vt_socket_call {
   }
 }
 
+extension vt_socket_row {
+  fileprivate init(_ row: SocketRow) {
+    self.init(
+      socket: Int32(row.number), protocol: row.ipProtocol, state: row.state.rawValue, is_ipv6: row.isIPv6,
+      ip: row.local.ip, peer_ip: row.remote?.ip ?? 0, port: row.local.port, peer_port: row.remote?.port ?? 0,
+      unread: UInt32(row.queues.unread), unsent: UInt32(row.queues.unsent))
+  }
+}
+
 extension SocketOptions {
   fileprivate init(_ options: vt_socket_options) {
     self.init()
@@ -73,6 +104,9 @@ extension SocketOptions {
     resetsOnClose = options.resets_on_close
     takesIPv4 = !options.is_ipv6_only
     takesIPv6 = options.is_ipv6
+    mayBroadcast = options.may_broadcast
+    loopsMulticast = options.loops_multicast
+    bindsAnyAddress = options.binds_any_address
     if options.keeps_alive {
       keepalive = (
         .seconds(Int64(options.keep_idle)), .seconds(Int64(options.keep_interval)), Int(options.keep_count)

@@ -1,3 +1,4 @@
+import CFaultlineVirtualTime
 import Foundation
 
 /// The temporary folder of a run, with folders for each process. It is removed with the object.
@@ -89,7 +90,8 @@ package final class NodeFolder {
 
   private func copy(_ path: String, _ inode: UInt64, _ changed: Range<Int>, _ generation: UInt64) {
     let file = open(path, O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { return }
+    // A missing copy would look like a loss of data by the program.
+    guard file >= 0 else { vt_fail("reading a file that a program has synced") }
     defer { close(file) }
     let (size, isNew) = (min(lseek(file, 0, SEEK_END), 1 << 62), copies[inode] == nil)
     if isNew, let links { linkat(AT_FDCWD, path, AT_FDCWD, "\(links)/\(inode)", AT_SYMLINK_FOLLOW) }
@@ -115,9 +117,10 @@ package final class NodeFolder {
     var offset = lseek(file, numbers.lowerBound * pageSize, seekData)
     while offset >= 0, case let number = offset / pageSize, number < numbers.upperBound {
       var page = zeros
-      if pread(file, &page, pageSize, number * pageSize) > 0, memcmp(page, zeros, pageSize) != 0 {
-        pages[number] = page
+      guard pread(file, &page, pageSize, number * pageSize) >= 0 else {
+        vt_fail("reading a file that a program has synced")
       }
+      if memcmp(page, zeros, pageSize) != 0 { pages[number] = page }
       offset = lseek(file, (number + 1) * pageSize, seekData)
     }
     return pages
@@ -133,16 +136,20 @@ package final class NodeFolder {
     }
     eachFile { path, inode in
       let (copy, file) = (copies[inode] ?? Copy(), open(path, O_WRONLY | O_TRUNC | O_CLOEXEC))
-      for (number, page) in copy.pages { pwrite(file, page, page.count, number * Self.pageSize) }
-      ftruncate(file, copy.size)
-      close(file)
+      let isWritten = copy.pages.allSatisfy { pwrite(file, $1, $1.count, $0 * Self.pageSize) == $1.count }
+      guard isWritten, ftruncate(file, copy.size) == 0, close(file) == 0 else {
+        vt_fail("restoring a file after a loss of power")
+      }
     }
   }
 
   /// Removes all files, as if the disk had been replaced.
   package func wipe() {
     for case let folder? in [path, links] {
-      walk(folder) { path, _ in remove(path) }
+      walk(folder) { path, _ in
+        // A folder stays if it has a fixed entry.
+        guard remove(path) == 0 || errno == ENOTEMPTY else { vt_fail("removing the files of a node") }
+      }
     }
     copies = [:]
     replaced = []

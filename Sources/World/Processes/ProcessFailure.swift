@@ -94,6 +94,9 @@ package struct RecentOutput: Sendable {
 
   private var lines: ArraySlice<(text: String, at: Instant)> = []
 
+  /// Whether a line has said that a certificate is not yet valid. Servers go on after that, but do not serve.
+  package private(set) var hasRejectedCertificate = false
+
   package init() {}
 
   package var last: String? { lines.last?.text }
@@ -101,6 +104,7 @@ package struct RecentOutput: Sendable {
   package mutating func append(_ line: String, at now: Instant) {
     guard !line.isEmpty else { return }
     lines.append((line, now))
+    if line.withCString({ strstr($0, "not yet valid") != nil }) { hasRejectedCertificate = true }
     if lines.count > Self.mostLines { lines.removeFirst() }
   }
 
@@ -108,7 +112,8 @@ package struct RecentOutput: Sendable {
 
   /// Lines of stack traces, and lines that only say that the program ends.
   private static let noise = TextPattern(
-    known: #"^\s|^goroutine \d|^created by |^[\w./*()\[\]-]+\(.*\)$|^Traceback |^Node\.js v|^note: run with|^#\d+ "#
+    known: #"^\s(?!.*\[ERROR\])|^goroutine \d|^created by |^[\w./*()\[\]-]+\(.*\)$|^Traceback |^Node\.js v"#
+      + #"|^note: run with|^#\d+ "#
       + #"|^exit status |BUG REPORT END|^[0-9a-f]{32,}$|^(?:Aborted|Segmentation fault)|(?i:\b(?:aborting|exiting|shutdown complete)\b[^:]*$)"#
   )
   /// Signs that a line tells why the program ends.
@@ -140,7 +145,10 @@ package struct RecentOutput: Sendable {
       "no root", "Programs run as an ordinary user, and cannot become root or another user"
     ),
     (#"(?i)\b(cuda|gpu|nvidia)|/dev/dri"#, "no GPU", "A node has no GPU"),
-    (#"(?i)(certificate|x509).*not yet valid"#, "the date", "The date at the start of a run is 1 January 2000"),
+    (
+      #"(?i)(certificate|x509).*not yet valid"#, "the date",
+      "A run starts on 1 January 2000, unless `clocks.start` gives another date"
+    ),
     (#"(?i)no space left on device"#, "4 GiB of files", "A node has room for 4 GiB of files"),
     (
       #"(?i)function not implemented|\bENOSYS\b"#, "system calls",
@@ -186,12 +194,8 @@ package struct RecentOutput: Sendable {
     isIsolated: Bool, at now: Instant
   ) -> ProcessFailure {
     let sentences = [subject + end.description] + remarks
-    switch end {
-    case .computes: return ProcessFailure(limit: "computing without a system call", sentences[0])
-    case .blocked(let call): return ProcessFailure(limit: "waiting in \(call)", sentences[0])
-    case .exited, .killed:
-      return failure(sentences, process.refusedCall, hints: isIsolated ? Self.hints : [], since: now - Self.mostAge)
-    }
+    if let limit = end.limit { return ProcessFailure(limit: limit, sentences[0]) }
+    return failure(sentences, process.refusedCall, hints: isIsolated ? Self.hints : [], since: now - Self.mostAge)
   }
 
   private func failure(

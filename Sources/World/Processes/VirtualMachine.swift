@@ -2,6 +2,18 @@ import CFaultlineVirtualTime
 import FaultlineSockets
 import Foundation
 
+/// What the programs of a machine may use together.
+package struct MachineLimits: Hashable, Sendable {
+  /// In bytes.
+  package var memory: UInt64 = 4 << 30
+  /// Each process has at least one, also after its end until its parent has waited for it.
+  package var threads = 2_000
+  /// After how many seconds of computing, or of waiting for the kernel, a program counts as hanging.
+  package var patience = 10
+
+  package init() {}
+}
+
 /// A machine whose programs run on virtual time. The same seeds, and the same input at the same times, give the same output.
 ///
 /// The kernel lets only one thread control a process. Therefore a machine and its programs must only be used by the thread
@@ -13,15 +25,17 @@ package final class VirtualMachine: HostedMachine {
 
   /// A machine that shares its files and its network with the real one.
   ///
-  /// - Parameter patience: after how many seconds of computing, or of waiting for the kernel, a program counts as hanging.
+  /// - Parameter logsCalls: whether `takeCalls` returns the system calls.
   /// - Throws: `ProcessError` if this system does not allow it.
-  package init(folder: String, patience: Int = 10) throws {
+  package init(folder: String, limits: MachineLimits = .init(), logsCalls: Bool = false) throws {
     network = nil
-    machine = try Self.create(vt_settings(), folder: folder, patience: patience)
+    machine = try Self.create(vt_settings(), folder: folder, limits, logsCalls: logsCalls)
   }
 
   /// A machine with its own files, name, user and sockets.
-  package init(_ image: MachineImage, _ network: MachineNetwork, patience: Int = 10) throws {
+  package init(
+    _ image: MachineImage, _ network: MachineNetwork, limits: MachineLimits = .init(), logsCalls: Bool = false
+  ) throws {
     self.network = network
     let texts = CStrings()
     defer { extendLifetime(texts) }
@@ -38,15 +52,20 @@ package final class VirtualMachine: HostedMachine {
       settings.ip = network.stack.ip
       settings.entries = entries.baseAddress
       settings.entry_count = entries.count
-      return try Self.create(settings, folder: MachineImage.workingFolder, patience: patience)
+      return try Self.create(settings, folder: MachineImage.workingFolder, limits, logsCalls: logsCalls)
     }
   }
 
-  private static func create(_ settings: vt_settings, folder: String, patience: Int) throws -> OpaquePointer {
+  private static func create(_ settings: vt_settings, folder: String, _ limits: MachineLimits, logsCalls: Bool)
+    throws -> OpaquePointer
+  {
     try folder.withCString { folder in
       var settings = settings
       settings.folder = folder
-      settings.patience = Int32(patience)
+      settings.patience = Int32(limits.patience)
+      settings.most_threads = limits.threads
+      settings.most_memory = Int(limits.memory)
+      settings.logs_calls = logsCalls
       var step: UnsafePointer<CChar>?
       if let machine = vt_create(&settings, &step) { return machine }
       let reason = String(cString: strerror(errno))
@@ -58,7 +77,7 @@ package final class VirtualMachine: HostedMachine {
   deinit { vt_destroy(machine) }
 
   /// Why this system cannot run programs on virtual time; nil if it can.
-  package static let obstacle = failure { try VirtualMachine(folder: "/", patience: 1) }
+  package static let obstacle = failure { try VirtualMachine(folder: "/") }
   /// The same for isolated machines.
   package static let isolationObstacle =
     obstacle
@@ -85,11 +104,29 @@ package final class VirtualMachine: HostedMachine {
   }
 
   /// All arguments count as paths, because one of them may be a script.
-  package func takeStartedFiles() -> [String] {
-    var paths: UnsafePointer<CChar>?
-    let count = vt_take_started_files(machine, &paths)
+  package func takeStartedFiles() -> [String] { take(VT_STARTED_FILES) }
+  /// Returns the system calls since the last call, in the notation of strace.
+  package func takeCalls() -> [String] { take(VT_CALLS) }
+
+  /// Returns where the machine has behaved otherwise than Linux since the last call. Each pair comes once.
+  package func takeApproximations() -> [(process: String, sentence: String)] {
+    take(VT_APPROXIMATIONS).map { text in
+      let process = text.prefix { $0 != "\t" }
+      return (String(process), String(text.dropFirst(process.count + 1)))
+    }
+  }
+
+  /// Forgets what a kernel keeps in memory when its processes are gone.
+  package func reboot() { vt_reboot(machine) }
+
+  /// The name of a system call of x86-64; nil if it is not known.
+  package static func name(ofCall number: Int32) -> String? { vt_call_name(number).map { String(cString: $0) } }
+
+  private func take(_ list: vt_list) -> [String] {
+    var texts: UnsafePointer<CChar>?
+    let count = vt_take(machine, list, &texts)
     guard count > 0 else { return [] }
-    return UnsafeRawBufferPointer(start: paths, count: count).split(separator: 0).map {
+    return UnsafeRawBufferPointer(start: texts, count: count).split(separator: 0).map {
       String(decoding: $0, as: UTF8.self)
     }
   }

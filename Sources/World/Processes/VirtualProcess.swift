@@ -41,6 +41,9 @@ final class VirtualProcess: HostedProcess {
     case VT_KILLED: return .killed(signal: status.number)
     case VT_COMPUTED: return .computes
     case VT_STUCK: return .blocked(call: Self.name(status.number))
+    case VT_TOO_MANY_THREADS: return .exceeded(limit: "threads")
+    case VT_TOO_MUCH_MEMORY: return .exceeded(limit: "memory")
+    case VT_KILLED_OUTSIDE: return .killedOutside
     default: return nil
     }
   }
@@ -64,7 +67,7 @@ final class VirtualProcess: HostedProcess {
   }
 
   private static func name(_ call: Int32) -> String {
-    vt_call_name(call).map { String(cString: $0) } ?? "\(call) (x86-64)"
+    VirtualMachine.name(ofCall: call) ?? "\(call) (x86-64)"
   }
 
   func takeLines() -> [[UInt8]] { take(1, &output) }

@@ -9,6 +9,10 @@ package struct ProcessReport: Sendable {
   package var notRepeatable: String?
   /// The real paths that may name an executable file or a script of the run.
   package var startedFiles: Set<String> = []
+  /// In the order in which programs have first met them.
+  package private(set) var approximations: [Approximation] = []
+  /// What may explain a failure, as a clause; nil if nothing does.
+  package var remark: String?
   /// Why the run proves less than it should, one sentence each.
   package var doubts: [String] = []
   /// Reads that Faultline has made to watch the nodes. They count for no measure, but their answers must be right too.
@@ -25,6 +29,13 @@ package struct ProcessReport: Sendable {
     // What follows a limit may be its consequence.
     guard limit == nil, violations.count < Violation.most else { return }
     violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail))
+  }
+
+  package mutating func note(approximation sentence: String, by process: String, on host: String) {
+    let place = approximations.firstIndex { $0.what == sentence } ?? approximations.count
+    if place == approximations.count { approximations.append(Approximation(sentence)) }
+    if !approximations[place].processes.contains(process) { approximations[place].processes.append(process) }
+    if !approximations[place].hosts.contains(host) { approximations[place].hosts.append(host) }
   }
 
   package mutating func meet(limit name: String, at now: Instant, _ detail: String) {

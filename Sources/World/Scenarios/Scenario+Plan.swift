@@ -19,6 +19,7 @@ extension Scenario {
     plan.services = cluster.program.about.services.count
     plan.resources = resources
     plan.diskBudget = diskBudget
+    plan.clockStart = clockStart
     plan.choices = choices
     plan.stopsAtViolation = onViolation == .stop
     plan.healing = heals == .core ? .core(at: healAt) : .all

@@ -22,6 +22,8 @@ package struct Scenario: Hashable, Sendable {
   package var disks: PerHost<DiskProfile>
   package var diskBudget: DiskBudget
   package var clocks: PerHost<ClockProfile>
+  /// The time from the beginning of the year 2000 to the date at which the run starts.
+  package var clockStart = Nanoseconds.zero
   package var resources = ResourceProfile()
   package var telemetry = TelemetrySettings()
   /// What authenticates the messages; nil if all are accepted.

@@ -33,8 +33,8 @@ import FaultlinePrimitives
   case freeze
 }
 
-/// The clocks of one host. The monotonic clock starts at zero with the run, the wall clock at the beginning of the year
-/// 2000 or near it. Drift and freezing affect both clocks, steps and slews only the wall clock. Readings are whole
+/// The clocks of one host. The monotonic clock starts at zero with the run, and the wall clock at an offset from the beginning of
+/// the year 2000. Drift and freezing affect both clocks, steps and slews only the wall clock. Readings are whole
 /// nanoseconds, rounded down.
 @usableFromInline struct HostClock: Hashable, Sendable {
   /// The parts per million by which the clocks run fast; negative if they run slow.

@@ -14,6 +14,8 @@ package protocol OperatingSystem<Message>: AnyObject, Sendable {
   /// Returns the host's answer to a packet for a process that is down; nil if there is none.
   func refusal(of message: Message, by process: Int) -> Message?
   func setDisk(of process: Int, isFull: Bool)
+  /// Returns the system calls since the last call, if the log is to have them.
+  func takeCalls(of process: Int) -> [String]
 }
 
 extension Simulation {

@@ -67,7 +67,7 @@ extension Simulation {
         }
         return HostClock(
           drift: draw(.clockDrift, profile.slowest, profile.fastest),
-          offset: Nanoseconds(draw(.clockOffset, -profile.offset.count, profile.offset.count)))
+          offset: plan.clockStart + Nanoseconds(draw(.clockOffset, -profile.offset.count, profile.offset.count)))
       })
   }
 }

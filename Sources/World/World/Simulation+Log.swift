@@ -13,6 +13,8 @@ package struct LogEntry: Sendable {
     /// Anything else that a process does, such as starting or ending.
     case process
     case fault
+    /// A system call of a real process.
+    case call
   }
 
   package let at: Instant

@@ -70,11 +70,17 @@ extension Simulation {
 
   /// Adds the digests to the log entries of the event, and records what has changed in the visible state.
   @usableFromInline mutating func recordEnd() {
-    if recorder.keepsLog { addDigestsToLog() }
+    if recorder.keepsLog {
+      for index in processes.indices where plan.telemetry.logsCalls {
+        for call in plan.system?.takeCalls(of: index) ?? [] { log(.call, index, "\(plan.names[index]) \(call)") }
+      }
+      addDigestsToLog()
+    }
     guard recorder.keepsTrace else { return }
     for index in recorder.takeTouched() {
       let reading = clocks[index].reading(at: now)
-      let wall = clocks[index].wall(reading).nanoseconds - now.nanoseconds - HostClock.epoch.count
+      let wall =
+        clocks[index].wall(reading).nanoseconds - now.nanoseconds - (HostClock.epoch + plan.clockStart).count
       // Read in place, because a process is large and would be copied.
       let (state, writes, details) = processes.withUnsafeBufferPointer {
         ($0[index].state, $0[index].disk.journal.pending.count, $0[index].program.details)

@@ -33,6 +33,8 @@ import FaultlineTelemetry
   @usableFromInline package var healing = Healing.all
   /// By host.
   @usableFromInline package var clocks: [ClockProfile]
+  /// The time from the beginning of the year 2000 to the date at which the run starts.
+  package var clockStart = Nanoseconds.zero
   @usableFromInline package var resources = ResourceProfile()
   @usableFromInline package var faults: [PlannedFault]
   @usableFromInline package var choices: [NamedChoice] = []
@@ -110,6 +112,8 @@ package struct ProgramInterface: Sendable {
   package var settings = TelemetrySettings()
   /// Enters the IDs of spans, so that different scenarios with the same seed can be sent to one back end.
   package var identity: UInt64 = 0
+  /// Whether the event log has the system calls of real processes.
+  package var logsCalls = false
 
   @usableFromInline package static let off = TelemetryPlan(spans: false, sampling: nil)
 

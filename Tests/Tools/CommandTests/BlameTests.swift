@@ -51,8 +51,9 @@ struct BlameTests {
     arguments: [
       ("os.setuid(0)", "(no root)"), ("open('/dev/nvidia0')", "(no GPU)"),
       ("import ctypes; sys.exit(ctypes.CDLL(None).syscall(425, 1, 0))", "(the system call io_uring_setup)"),
-      ("socket(AF_INET, SOCK_RAW, 112)", "(the system call socket)"),
-      ("os.mkfifo('pipe'); open('pipe')", "(waiting in openat)"),
+      ("socket(AF_INET, SOCK_STREAM, IPPROTO_SCTP)", "(the system call socket)"),
+      // The host does not follow this link, and therefore does not see the pipe.
+      ("os.mkfifo('pipe'); open('/proc/self/cwd/pipe')", "(waiting in openat)"),
       ("print('\\n' * 300000)", "(the amount of output)"),
     ])
   func limits(program: String, limit: String) throws {
@@ -175,7 +176,7 @@ struct IsolationTests {
         print(ctypes.CDLL(None).connect(client.fileno(), address, 110))
         """
       let lines = try Self.lines(of: Self.attempt + node, after: "\(ServerRun.python) real.py RUN", in: folder)
-      #expect(lines == Array(repeating: "EACCES", count: 7) + ["ENOENT", "ok", "ok", "ENOENT", "-1"])
+      #expect(lines == Array(repeating: "EACCES", count: 8) + ["ok", "ok", "ENOENT", "-1"])
     }
   }
 

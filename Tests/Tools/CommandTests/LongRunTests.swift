@@ -16,10 +16,17 @@ struct LongRunTests {
   @Test("`--twice` exits with 3 if a server does not repeat, and shows the line that differs")
   func twice() throws {
     try Tool.within { folder in
-      try Self.write("sleep 1; true | readlink /proc/self/fd/0; exec sleep 99", in: folder)
+      // The code is `rdrand eax; ret`.
+      let program = """
+        import ctypes, mmap
+        page = mmap.mmap(-1, 4096, prot=7); page.write(bytes.fromhex("0fc7f0c3"))
+        print("chance", ctypes.CFUNCTYPE(ctypes.c_int)(ctypes.addressof(ctypes.c_char.from_buffer(page)))())
+        """
+      try program.write(toFile: "\(folder)/chance.py", atomically: true, encoding: .utf8)
+      try Self.write("sleep 1; python3 /scenario/chance.py; exec sleep 99", in: folder)
       let answer = try Tool.run("run", "s.yaml", "--twice", in: folder)
       #expect(answer.status == 3)
-      #expect(answer.errors.matches(of: /(first|second) .* n1 writes: pipe:/).count == 2, "\(answer.errors)")
+      #expect(answer.errors.matches(of: /(first|second) .* n1 writes: chance/).count == 2, "\(answer.errors)")
     }
   }
 
@@ -56,7 +63,10 @@ struct LongRunTests {
 
   @Test(
     "A signal ends a run, and keeps its output, the finished runs and their JUnit file",
-    arguments: [("INT", "while sleep 1; do :; done"), ("TERM", "while :; do :; done"), ("TERM", "mkfifo p; cat p")])
+    arguments: [
+      ("INT", "while sleep 1; do :; done"), ("TERM", "while :; do i=$((i + 1)); done"),
+      ("TERM", "mkfifo p; cat /proc/self/cwd/p"),
+    ])
   func interruption(signal: String, rest: String) throws {
     try Tool.within { folder in
       try Self.write("sleep 99", as: "a", in: folder)

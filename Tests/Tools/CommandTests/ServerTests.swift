@@ -3,9 +3,6 @@ import Testing
 
 @Suite("Unmodified servers", .enabled(if: ServerRun.isPossible))
 struct ServerTests {
-  @Test("A program sees the same of its sockets natively and hosted")
-  func sockets() throws { try compare("sockets.py", lines: 85) }
-
   @Test("A setup command that never ends violates safety")
   func endlessSetup() throws {
     let run = try ServerRun("", "cluster.server.setup=sleep 999")
@@ -22,15 +19,6 @@ struct ServerTests {
       """
     let run = try ServerRun(program, nodes: 2, "faults=[{at: 2s, for: 10s, clock: {nodes: n1, freeze: true}}]")
     #expect(run.lines == ["b'echo'"] && run.log.first?.hasPrefix("5.") == true, "\(run.text)")
-  }
-
-  private func compare(_ program: String, lines: Int) throws {
-    let path = "\(Tool.root)/Tests/Tools/CommandTests/Programs/\(program)"
-    let native = try Tool.run(["-s", "KILL", "300", ServerRun.python, path], program: "/usr/bin/timeout")
-    let expected = native.output.split(separator: "\n").map(String.init)
-    let hosted = try ServerRun(String(contentsOfFile: path, encoding: .utf8)).lines
-    #expect(native.status == 0 && expected.count >= lines && hosted.count == expected.count, "\(native.errors)")
-    for (expected, found) in zip(expected, hosted) { #expect(expected == found) }
   }
 
   // MARK: The network
@@ -191,9 +179,6 @@ struct ServerTests {
 
   // MARK: Processes
 
-  @Test("A program sees the same of its processes and threads natively and hosted")
-  func processes() throws { try compare("processes.py", lines: 15) }
-
   @Test("A mounted folder is listed in the order of its names")
   func listing() throws {
     let run = try ServerRun("names = os.listdir('/usr/bin'); print(len(names) > 100, names == sorted(names))")
@@ -212,10 +197,8 @@ struct ServerTests {
     "The end of a server is explained",
     arguments: [
       ("a = create_server(('', 80)); create_server(('', 80))", "use port 80, which is in use on the same node"),
-      (
-        "create_connection(('10.0.0.9', 80))",
-        "reach 10.0.0.9:80, but only the hosts of the scenario can be reached"
-      ),
+      ("create_connection(('10.0.0.9', 80))", "reach 10.0.0.9:80, which no host of the scenario has"),
+      ("create_connection(('1.1.1.1', 80))", "reach 1.1.1.1:80, but only the hosts of the scenario can be reached"),
       ("gethostbyname('n9')", "Only the names of the scenario's hosts can be resolved"),
       ("os.fork() and sys.exit()", "A server has to stay in the foreground"),
     ])

@@ -18,13 +18,16 @@ enum Package {
     patches(in: "\(folder)/\(kind)").map { (kind, $0) }
   }
 
+  /// Defects that tests catch, and no scenario.
+  static let tested = patches(in: "\(folder)/tested")
+
   private static func patches(in folder: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [])
       .filter { $0.hasSuffix(".patch") }.map { String($0.dropLast(".patch".count)) }.sorted()
   }
 
   static func read(_ id: String) throws -> Mutant {
-    let kind = others.first { $0.1 == id }.map { "/\($0.0)" } ?? ""
+    let kind = others.first { $0.1 == id }.map { "/\($0.0)" } ?? (tested.contains(id) ? "/tested" : "")
     return try #require(try MutantFolder.read("\(folder)\(kind)", only: [id]).first)
   }
 }
@@ -33,7 +36,7 @@ enum Package {
 struct OwnMutantTests {
   @Test(
     "Every patch is complete and applies to the current sources",
-    arguments: Package.ids + Package.others.map(\.1))
+    arguments: Package.ids + Package.others.map(\.1) + Package.tested)
   func applies(id: String) throws {
     let mutant = try Package.read(id)
     #expect(mutant.id == id && mutant.sentence.hasSuffix("."))

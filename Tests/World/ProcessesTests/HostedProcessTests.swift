@@ -30,7 +30,9 @@ private final class Tool {
   init(seed: UInt64 = 1, shufflesThreads: Bool = false, patience: Int = 1) throws {
     command = .init([try #require(Self.path)], shufflesThreads: shufflesThreads)
     folder = run.folder(for: "n1")
-    machine = try VirtualMachine(folder: folder.path, patience: patience)
+    var limits = MachineLimits()
+    limits.patience = patience
+    machine = try VirtualMachine(folder: folder.path, limits: limits)
     process = try machine.start(command, seed: seed, hasInput: true, mergesOutput: false)
   }
 
@@ -141,13 +143,39 @@ struct HostedProcessTests {
     #expect(try Tool()("look") == "looked")
   }
 
-  @Test("A process that waits for another thread in a loop goes on, and the run is marked")
-  func spinning() throws {
+  @Test(
+    "A thread that spins waits for the others, and the run is marked if its loop counts",
+    arguments: [("spin", nil), ("count", "was interrupted while it computed without a system call")])
+  func spinning(line: String, doubt: String?) throws {
     let tool = try Tool(patience: 5)
-    #expect(tool("spin") == "flag is set")
-    #expect(
-      tool.machine.run(monotonic: tool.now, wall: tool.now).doubt
-        == "was interrupted while it computed without a system call")
+    #expect(tool(line) == "flag is set")
+    #expect(tool.machine.run(monotonic: tool.now, wall: tool.now).doubt == doubt)
+  }
+
+  @Test("A counter of a loop is the same in each run if the loop never reads it, and is left alone otherwise")
+  func counters() throws {
+    let rounds = try #require(Int(Tool(patience: 5)("statistics")))
+    #expect(try rounds > 1 << 32 && Tool(patience: 5)("statistics") == "\(rounds)")
+    #expect(try Tool(patience: 30)("bounded") == "300000000")
+  }
+
+  @Test("The processor's random numbers follow from the seed")
+  func randomInstruction() throws {
+    let numbers = try [1, 1, 2].map { try Tool(seed: $0)("rdrand") }
+    #expect(numbers[0] == numbers[1] && numbers[0] != numbers[2])
+  }
+
+  @Test("The table has each system call of Linux 6.1 under its number")
+  func table() throws {
+    let header = try String(contentsOfFile: "/usr/include/x86_64-linux-gnu/asm/unistd_64.h", encoding: .utf8)
+    // Later versions have used these two ranges.
+    let calls = header.matches(of: /#define __NR_(\w+) (\d+)/).map {
+      (name: String($0.1), number: Int32($0.2) ?? 0)
+    }
+    .filter { !(335..<424).contains($0.number) && $0.number <= 450 }
+    #expect(calls.count == 362)
+    for call in calls { #expect(VirtualMachine.name(ofCall: call.number) == call.name) }
+    #expect((Int32(0)..<1_000).count { VirtualMachine.name(ofCall: $0) != nil } == 362)
   }
 
   @Test(
@@ -157,10 +185,7 @@ struct HostedProcessTests {
         "compute",
         "used much processor time without a system call: it may be in an endless loop, or wait in a loop for another thread"
       ),
-      (
-        "lock",
-        "was blocked in the system call flock, which cannot wait on virtual time, as for a file lock, a named pipe or a System V semaphore"
-      ),
+      ("lock", "waits"),
       ("exit", "ended with exit code 3"), ("crash", "was ended by signal 11 (Segmentation fault)"),
     ])
   func ends(line: String, end: String) throws {

@@ -37,6 +37,7 @@ package struct LiveScenario: Sendable {
     omit("datagrams, and single messages that are dropped or corrupted", if: links.contains(where: \.needsMessages))
     omit("the latency matrix", if: network.matrix != nil)
     scenario.network.matrix = nil
+    omit("the date", if: original.clockStart != .zero)
     omit("clock errors", if: original.clocks.profiles(hosts).contains { $0 != .exact })
     omit(
       "disk failures",

@@ -147,7 +147,7 @@ extension MaelstromSettings: ProcessSettings {
     let shared = MaelstromPlan(scenario)
     let cluster = MachineCluster(names: shared.names, nodes: nodes.count)
     let kinds = machines(in: cluster) + Array(repeating: .simulated, count: shared.names.count - nodes.count)
-    let hosts = kinds.enumerated().map { MachineHost($0, of: cluster, $1, reachesOthers: false) }
+    let hosts = kinds.enumerated().map { MachineHost($0, of: cluster, $1, limits: .init(), reachesOthers: false) }
     var requests = scenario.workload?.arrivals(nodes: nodes.count, servers: nodes) { $0 }
     // The protocol cannot say that a key is expected to be absent.
     requests?.source.adapt = { operation, _, _ in if operation.expected == .null { operation.expected = 0 } }

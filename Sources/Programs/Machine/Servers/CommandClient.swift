@@ -62,7 +62,7 @@ final class CommandClient: HostRole {
       call.errors += errors
       if let end = call.process.end {
         // A shell exits with 127 if it does not find a program.
-        if end.hangs || end == .exited(127) {
+        if end.limit != nil || end == .exited(127) {
           throw host.failure(after: end, of: call.process, subject: "ran a command that ")
         }
         let outcome = try call.command.outcome(

@@ -39,8 +39,10 @@ struct OperationCommand: Hashable, Sendable {
     if operation.function == .get { return .ok(try Self.integers(in: answer, readsLists: readsLists)) }
     // The other functions of a store have no result. That of any other function is the text.
     guard !Register.functions.contains(operation.function) else { return .ok() }
-    return answer.isEmpty
-      ? .unknown("the command printed nothing") : .ok(Int64(answer).map(Value.integer) ?? .text(answer))
+    guard !answer.isEmpty else { return .unknown("the command printed nothing") }
+    // `07` and `7` are different identifiers.
+    guard let number = Int64(answer), String(number) == answer else { return .ok(.text(answer)) }
+    return .ok(.integer(number))
   }
 
   private static func integers(in answer: String, readsLists: Bool) throws -> Value {

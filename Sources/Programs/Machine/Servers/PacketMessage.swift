@@ -7,7 +7,8 @@ package struct PacketMessage: WireMessage {
   let packet: Packet
 
   package static let kinds: [StaticString] = [
-    "syn", "syn-ack", "data", "ack", "probe", "fin", "reset", "datagram", "unreachable",
+    "syn", "syn-ack", "data", "ack", "probe", "fin", "reset", "datagram", "unreachable", "raw", "arp-request",
+    "arp-reply",
   ]
   package var kind: UInt8 { packet.kind.rawValue }
   /// The header has about the size of those of IP and TCP.
@@ -15,7 +16,12 @@ package struct PacketMessage: WireMessage {
 
   /// `port 32768 → 6379, 6 bytes: PING\r\n`
   package var summary: String {
-    var text = "port \(packet.source.port) → \(packet.destination.port)"
+    if packet.kind == .arpRequest || packet.kind == .arpReply {
+      return SocketAddress.text(UInt32(truncatingIfNeeded: packet.sequence))
+    }
+    var text =
+      packet.kind == .raw
+      ? "protocol \(packet.source.port)" : "port \(packet.source.port) → \(packet.destination.port)"
     if !packet.payload.isEmpty { text += ", \(HumanFormat.count(UInt64(packet.payload.count), "byte")): " }
     for byte in packet.payload {
       switch byte {
@@ -33,7 +39,8 @@ package struct PacketMessage: WireMessage {
   private static let longestSummary = 1_900
 
   private var words: [UInt64] {
-    [packet.source, packet.destination].map { UInt64($0.ip) << 16 | UInt64($0.port) } + [packet.connection]
+    let ends = [(packet.source, packet.timeToLive), (packet.destination, packet.typeOfService)]
+    return ends.map { UInt64($1) << 48 | UInt64($0.ip) << 16 | UInt64($0.port) } + [packet.connection]
       + [packet.sequence, packet.acknowledged, packet.windowEnd].map { UInt64(bitPattern: $0) }
   }
 
@@ -52,9 +59,11 @@ package struct PacketMessage: WireMessage {
     func address(_ word: UInt64) -> SocketAddress {
       SocketAddress(ip: UInt32(truncatingIfNeeded: word >> 16), port: UInt16(truncatingIfNeeded: word))
     }
-    var packet = try Packet(
-      reader.value(expected: "a kind of packet"), from: address(reader.word64()), to: address(reader.word64()),
-      connection: reader.word64())
+    let kind: Packet.Kind = try reader.value(expected: "a kind of packet")
+    let (source, destination) = (try reader.word64(), try reader.word64())
+    var packet = Packet(kind, from: address(source), to: address(destination), connection: try reader.word64())
+    packet.timeToLive = UInt8(truncatingIfNeeded: source >> 48)
+    packet.typeOfService = UInt8(truncatingIfNeeded: destination >> 48)
     packet.sequence = Int64(bitPattern: try reader.word64())
     packet.acknowledged = Int64(bitPattern: try reader.word64())
     packet.windowEnd = Int64(bitPattern: try reader.word64())

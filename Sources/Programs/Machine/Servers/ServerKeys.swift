@@ -17,6 +17,8 @@ extension ServerSettings {
         "mounts", \.mounts, .mounts,
         "Further files and folders of the real machine that all hosts can read, besides `/usr`, `/opt` and `/etc`: `[/home/me/bin]`."
       ).written { !$0.mounts.isEmpty }.otherwise("none")
+      Key("limits", \.limits, MachineLimits.keys.format, MachineLimits.keys.explanation)
+        .written { $0.limits != MachineLimits() }.listing(MachineLimits.keys)
       Key("client", \.client, Client.keys(nodes).format, Client.keys(nodes).explanation)
         .written { $0.client != Client() }.listing(Client.keys(nodes)).page("servers.md#clients")
     } check: { settings, fields in
@@ -71,6 +73,15 @@ extension ServerSettings.Program {
       return
     }
     throw (field.inner(name) ?? field).keyError("found a path; expected the name of a file, which `setup` can move")
+  }
+}
+
+extension MachineLimits {
+  static let keys = Section(
+    "What the processes of each host may use together. A run that needs more is inconclusive.", Self()
+  ) {
+    Key("memory", \.memory, .size(1 << 20...1 << 44), "The memory, without files that are mapped.")
+    Key("threads", \.threads, .integer(1...1_000_000), "The number of threads. Each process has at least one.")
   }
 }
 

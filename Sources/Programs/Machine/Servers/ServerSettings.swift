@@ -53,6 +53,7 @@ package struct ServerSettings: Hashable, Sendable {
   var client = Client()
   var folder = ""
   var mounts: [String] = []
+  var limits = MachineLimits()
   /// By the number of the node.
   var own: [Int: Program] = [:]
   package internal(set) var variantNames: [String] = []
@@ -170,7 +171,7 @@ extension ServerSettings: ProcessSettings {
     let cluster = MachineCluster(names: scenario.processNames, nodes: nodes.count)
     let addresses = cluster.names.enumerated().map { (name: $1, ip: cluster.ip(of: $0)) }
     let hosts = cluster.names.enumerated().map {
-      MachineHost($0, of: cluster, .isolated(image($1, hosts: addresses)), reachesOthers: true)
+      MachineHost($0, of: cluster, .isolated(image($1, hosts: addresses)), limits: limits, reachesOthers: true)
     }
     let requests = scenario.workload.flatMap { $0.isGenerated ? arrivals(of: $0) : nil }
     return scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, telemetry) { index, variant in

@@ -22,14 +22,38 @@ typedef struct vt_program vt_program;
 
 typedef enum {
   VT_OPEN_STREAM, VT_OPEN_DATAGRAM, VT_BIND, VT_LISTEN, VT_CONNECT, VT_ACCEPT, VT_SEND, VT_RECEIVE, VT_PEEK, VT_SHUTDOWN,
-  VT_CLOSE, VT_LOCAL_ADDRESS, VT_PEER_ADDRESS, VT_CONFIGURE, VT_TAKE_ERROR, VT_COUNT_UNREAD,
+  VT_CLOSE, VT_LOCAL_ADDRESS, VT_PEER_ADDRESS, VT_CONFIGURE, VT_TAKE_ERROR, VT_COUNT_UNREAD, VT_COUNT_UNSENT, VT_JOIN_GROUP,
+  VT_LEAVE_GROUP,
+  /// Opens a socket for the IP protocol in `port`. Its datagrams have no IP header.
+  VT_OPEN_RAW,
   /// Returns the events of `poll` that the socket has now.
   VT_POLL,
+  /// Lets a socket for datagrams receive the bytes, as if they had arrived.
+  VT_DELIVER,
+  // The following are about the machine, and about no socket.
+  VT_ADD_ADDRESS, VT_REMOVE_ADDRESS,
+  /// Tells the other machines that this one has the address (gratuitous ARP).
+  VT_ANNOUNCE_ADDRESS,
+  /// Writes up to `count` `vt_socket_row`s to `bytes`, and returns their number.
+  VT_LIST_SOCKETS,
 } vt_operation;
+
+/// A socket that has a port.
+typedef struct {
+  int socket, protocol;
+  /// As in `netinet/tcp.h`.
+  int state;
+  bool is_ipv6;
+  uint32_t ip, peer_ip;
+  uint16_t port, peer_port;
+  /// For a listener: the connections that wait, and its backlog.
+  uint32_t unread, unsent;
+} vt_socket_row;
 
 /// The options of a socket that change what the network does. The units are those of socket(7) and tcp(7).
 typedef struct {
   bool reuses_address, reuses_port, is_ipv6, is_ipv6_only, resets_on_close, keeps_alive;
+  bool may_broadcast, loops_multicast, binds_any_address;
   int keep_idle, keep_interval, keep_count, user_timeout;
 } vt_socket_options;
 
@@ -45,6 +69,9 @@ typedef struct {
   bool has_address;
   uint32_t ip;
   uint16_t port;
+  /// Of a datagram: the address on this machine, where 0 leaves the choice to the network, and two fields of its IP header.
+  uint32_t local_ip;
+  uint8_t time_to_live, type_of_service;
   /// What is sent, or room for what is received. `count` is also the backlog of `listen`, and the `how` of `shutdown`.
   void *bytes;
   size_t count;
@@ -81,6 +108,10 @@ typedef struct {
   /// The seconds of processor time that a thread may use without any system call, and the real seconds that it may wait in the
   /// kernel. Then the program is reported.
   int patience;
+  /// The most threads of all processes together, and the most bytes of memory.
+  size_t most_threads, most_memory;
+  /// Whether `VT_CALLS` gets a line for each system call. This changes nothing for the programs.
+  bool logs_calls;
   /// With a network, the machine is isolated: it has its own sockets, name, user, process numbers and file system (Linux
   /// namespaces). Without one, the following members are ignored.
   vt_network network;
@@ -124,9 +155,25 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall);
 /// is no valid run. A signal handler may call this.
 void vt_abandon_runs(void);
 
-/// Returns the files that processes have started from since the last call: each executable file, and each argument as a path.
-/// The paths are absolute, and each ends with a zero byte. They are valid until the next `vt_run` or `vt_start`.
-size_t vt_take_started_files(vt_machine *machine, const char **paths);
+/// Forgets what a kernel keeps in memory when its processes are gone: the uptime, System V objects and additional addresses.
+void vt_reboot(vt_machine *machine);
+
+/// Ends this process with exit code 70, because the host or the real machine has failed at this step. `errno` says why.
+_Noreturn void vt_fail(const char *step);
+
+typedef enum {
+  /// The files that processes have started from: each executable file, and each argument as an absolute path.
+  VT_STARTED_FILES,
+  /// Where the machine has behaved otherwise than Linux: the name of a process, a tab, and a sentence. Each pair comes once.
+  VT_APPROXIMATIONS,
+  /// The system calls, in the notation of strace.
+  VT_CALLS,
+  VT_LIST_COUNT,
+} vt_list;
+
+/// Returns the texts that a list has got since the last call. Each ends with a zero byte. They are valid until the next `vt_run`
+/// or `vt_start`.
+size_t vt_take(vt_machine *machine, vt_list list, const char **texts);
 
 // MARK: Programs
 
@@ -150,6 +197,10 @@ typedef enum {
   VT_COMPUTED,
   /// The host has killed the program, because a thread waited in the kernel, in a system call that the host does not know.
   VT_STUCK,
+  /// The host has killed the program, because the machine would have exceeded a limit of `vt_settings`.
+  VT_TOO_MANY_THREADS, VT_TOO_MUCH_MEMORY,
+  /// Something outside of the machine has killed a process, such as the real kernel when its memory is short.
+  VT_KILLED_OUTSIDE,
 } vt_condition;
 
 typedef struct {
@@ -187,7 +238,9 @@ void vt_write(vt_program *program, const char *bytes, size_t count);
 /// next `vt_run`.
 size_t vt_read(vt_program *program, int stream, const char **bytes);
 
-/// The name of a system call in `vt_status`; a null pointer if it is not known.
+// MARK: System calls
+
+/// The name of a system call; a null pointer if it is not known. Calls that are not known are refused.
 const char *vt_call_name(int call);
 
 // MARK: Files

@@ -163,8 +163,30 @@ int main(void) {
       pthread_create(&thread, NULL, set_flag, NULL);
       while (!flag) {}
       printf("flag is set\n");
+    } else if (!strcmp(word, "count")) {
+      // The same in a loop that changes something.
+      pthread_t thread;
+      pthread_create(&thread, NULL, set_flag, NULL);
+      for (long rounds = 0; !flag; rounds++) __asm__ volatile("" : "+r"(rounds));
+      printf("flag is set\n");
+    } else if (!strcmp(word, "statistics")) {
+      // The loop never reads its counter.
+      static long rounds;
+      pthread_t thread;
+      pthread_create(&thread, NULL, set_flag, NULL);
+      while (!flag) __asm__ volatile("addq $3, %0" : "+m"(rounds) : : "cc");
+      printf("%ld\n", rounds);
+    } else if (!strcmp(word, "bounded")) {
+      // The counter is in no register either, but it ends the loop.
+      static long rounds;
+      __asm__ volatile("1: incq %0; cmpq $300000000, %0; jne 1b" : "+m"(rounds) : : "cc");
+      printf("%ld\n", rounds);
+    } else if (!strcmp(word, "rdrand")) {
+      unsigned long value;
+      __asm__ volatile("1: rdrand %0; jnc 1b" : "=r"(value) : : "cc");
+      printf("%lx\n", value);
     } else if (!strcmp(word, "compute")) {
-      for (;;) {}
+      for (long rounds = 0;; rounds++) __asm__ volatile("" : "+r"(rounds));
     } else if (!strcmp(word, "lock")) {
       // A file lock that the same program holds by another descriptor.
       int first = open("lock", O_RDWR | O_CREAT, 0644), second = open("lock", O_RDWR);

@@ -1,0 +1,185 @@
+// The memory of the host and that of programs.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <stdarg.h>
+#include <sys/random.h>
+#include <sys/sysmacros.h>
+
+/// Linux transfers at most this many bytes in one call.
+#define MOST_IN_ONE_CALL 0x7FFFF000
+
+// MARK: The host
+
+void *allocate(size_t size) {
+  void *memory = calloc(1, size ? size : 1);
+  if (!memory) vt_fail("allocating memory");
+  return memory;
+}
+
+void *extend(buffer *buffer, size_t count) {
+  buffer->count += count;
+  if (buffer->count >= buffer->capacity) {
+    buffer->capacity = 2 * buffer->count + 64;
+    buffer->bytes = realloc(buffer->bytes, buffer->capacity);
+    if (!buffer->bytes) vt_fail("allocating memory");
+  }
+  return buffer->bytes + buffer->count - count;
+}
+
+void append(buffer *buffer, const void *bytes, size_t count) {
+  if (count) memcpy(extend(buffer, count), bytes, count);
+}
+
+void remove_bytes(buffer *buffer, size_t offset, size_t count) {
+  buffer->count -= count;
+  if (count) memmove(buffer->bytes + offset, buffer->bytes + offset + count, buffer->count - offset);
+}
+
+void print(buffer *buffer, const char *format, ...) {
+  va_list arguments;
+  va_start(arguments, format);
+  int length = vsnprintf(NULL, 0, format, arguments);
+  va_end(arguments);
+  va_start(arguments, format);
+  // `extend` leaves room for one more byte.
+  vsnprintf(extend(buffer, length), length + 1, format, arguments);
+  va_end(arguments);
+}
+
+// MARK: Programs
+
+bool read_memory(const thread *self, pointer address, void *bytes, size_t count) {
+  struct iovec here = {bytes, count}, there = {(void *)address, count};
+  return process_vm_readv(self->tid, &here, 1, &there, 1, 0) == (ssize_t)count;
+}
+
+bool write_memory(const thread *self, pointer address, const void *bytes, size_t count) {
+  struct iovec here = {(void *)bytes, count}, there = {(void *)address, count};
+  return process_vm_writev(self->tid, &here, 1, &there, 1, 0) == (ssize_t)count;
+}
+
+int64_t give(const thread *self, pointer address, const void *bytes, size_t count) {
+  return write_memory(self, address, bytes, count) ? 0 : -EFAULT;
+}
+
+bool patch_memory(const thread *self, pointer address, const void *bytes, size_t count) {
+  // Only ptrace can write to read-only pages. It writes whole words.
+  for (pointer start = address & ~7ul; start < address + count; start += 8) {
+    long word = ptrace(PTRACE_PEEKDATA, self->tid, start, 0);
+    pointer from = MAX(start, address), until = MIN(start + 8, address + count);
+    memcpy((char *)&word + (from - start), (const char *)bytes + (from - address), until - from);
+    if (ptrace(PTRACE_POKEDATA, self->tid, start, word)) return false;
+  }
+  return true;
+}
+
+int64_t read_path(const thread *self, pointer address, char *path) {
+  // The page behind the string may not exist.
+  for (size_t done = 0; done < PATH_MAX;) {
+    size_t count = MIN(MIN(PAGE_SIZE - (address + done) % PAGE_SIZE, 256), PATH_MAX - done);
+    if (!read_memory(self, address + done, path + done, count)) return -EFAULT;
+    if (memchr(path + done, 0, count)) return 0;
+    done += count;
+  }
+  return -ENAMETOOLONG;
+}
+
+void one_buffer(pointer address, size_t size, buffers *found) {
+  found->count = 1;
+  found->size = MIN(size, MOST_IN_ONE_CALL);
+  found->parts[0] = (struct iovec){(void *)address, found->size};
+}
+
+int64_t find_buffers(const thread *self, pointer address, uint64_t count, buffers *found) {
+  found->count = count;
+  found->size = 0;
+  if (count > COUNT(found->parts)) return -EINVAL;
+  if (!read_memory(self, address, found->parts, count * sizeof *found->parts)) return -EFAULT;
+  for (size_t place = 0; place < count; place++) {
+    if ((ssize_t)found->parts[place].iov_len < 0) return -EINVAL;
+    found->parts[place].iov_len = MIN(found->parts[place].iov_len, MOST_IN_ONE_CALL - found->size);
+    found->size += found->parts[place].iov_len;
+  }
+  return 0;
+}
+
+void skip_bytes(buffers *buffers, size_t count) {
+  for (size_t place = 0; count && place < buffers->count; place++) {
+    struct iovec *part = &buffers->parts[place];
+    size_t skipped = count < part->iov_len ? count : part->iov_len;
+    *part = (struct iovec){(void *)((pointer)part->iov_base + skipped), part->iov_len - skipped};
+    buffers->size -= skipped;
+    count -= skipped;
+  }
+}
+
+/// Copies the first parts of the buffers that have `count` bytes together. The kernel would map all pages of longer ones.
+static size_t first_parts(const buffers *buffers, size_t count, struct iovec *parts) {
+  size_t place = 0;
+  for (; count && place < buffers->count; place++) {
+    parts[place] = buffers->parts[place];
+    if (parts[place].iov_len > count) parts[place].iov_len = count;
+    count -= parts[place].iov_len;
+  }
+  return place;
+}
+
+bool read_buffers(const thread *self, const buffers *buffers, void *bytes, size_t count) {
+  struct iovec here = {bytes, count}, there[COUNT(buffers->parts)];
+  return process_vm_readv(self->tid, &here, 1, there, first_parts(buffers, count, there), 0) == (ssize_t)count;
+}
+
+bool write_buffers(const thread *self, const buffers *buffers, const void *bytes, size_t count) {
+  struct iovec here = {(void *)bytes, count}, there[COUNT(buffers->parts)];
+  return process_vm_writev(self->tid, &here, 1, there, first_parts(buffers, count, there), 0) == (ssize_t)count;
+}
+
+shared_place find_shared_place(const process *process, pointer address) {
+  char path[32], access[5];
+  snprintf(path, sizeof path, "/proc/%d/maps", process->pid);
+  FILE *maps = fopen(path, "re");
+  shared_place found = {0};
+  if (!maps) return found;
+  uint64_t from, until, offset, inode;
+  unsigned high, low;
+  while (fscanf(maps, "%lx-%lx %4s %lx %x:%x %lu%*[^\n]", &from, &until, access, &offset, &high, &low, &inode) == 7) {
+    if (address >= until) continue;
+    if (address >= from && access[3] == 's') found = (shared_place){makedev(high, low), inode, offset + address - from};
+    break;
+  }
+  fclose(maps);
+  return found;
+}
+
+// MARK: Random numbers
+
+/// SplitMix64.
+uint64_t next_random(vt_program *program) {
+  uint64_t value = program->random += 0x9E3779B97F4A7C15;
+  value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9;
+  value = (value ^ value >> 27) * 0x94D049BB133111EB;
+  return value ^ value >> 31;
+}
+
+int64_t fill_randomly(thread *self, buffers *room) {
+  size_t done = 0;
+  while (room->size) {
+    uint64_t random[512];
+    size_t count = MIN(room->size, sizeof random);
+    for (size_t place = 0; place * 8 < count; place++) random[place] = next_random(self->process->program);
+    if (!write_buffers(self, room, random, count)) return done ? (int64_t)done : -EFAULT;
+    skip_bytes(room, count);
+    done += count;
+  }
+  return done;
+}
+
+HANDLER(getrandom, pointer bytes, size_t count, unsigned flags) {
+  const unsigned insecure = 4, exclusive = GRND_RANDOM | insecure;
+  if (flags & ~(GRND_NONBLOCK | exclusive) || (flags & exclusive) == exclusive) return -EINVAL;
+  buffers room;
+  one_buffer(bytes, count, &room);
+  return fill_randomly(self, &room);
+}
+#endif

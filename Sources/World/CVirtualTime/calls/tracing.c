@@ -1,0 +1,128 @@
+// The use of ptrace: how a thread goes on, and how the host lets it make a system call.
+
+#include "../host.h"
+#if IS_SUPPORTED
+
+/// The length of the instruction `syscall`.
+#define CALL_LENGTH 2
+
+void vt_fail(const char *step) {
+  fprintf(
+    stderr, "faultline: error: %s has failed (%s). The cause is Faultline or this machine, and not the program under test.\n",
+    step, strerror(errno));
+  _exit(70);
+}
+
+void trace(int request, pid_t tid, uint64_t address, void *data) {
+  if (ptrace(request, tid, address, data) && errno != ESRCH) vt_fail("ptrace");
+}
+
+int next_stop(pid_t tid) {
+  int status;
+  pid_t found;
+  do { found = waitpid(tid, &status, __WALL); } while (found < 0 && errno == EINTR);
+  return found < 0 ? -1 : status;
+}
+
+int resume(thread *self, int request, int signal) {
+  begin_watch(self);
+  trace(request, self->tid, 0, (void *)(long)signal);
+  int status = next_stop(self->tid);
+  finding found = end_watch(self);
+  self->finding = MAX(self->finding, found);
+  return status;
+}
+
+// MARK: Calls in the name of a thread
+
+/// Runs a thread until it has entered or left system calls so often. Returns false if it ends instead.
+static bool pass_call_stops(thread *self, int count) {
+  while (count) {
+    int status = resume(self, PTRACE_SYSCALL, 0);
+    if (!WIFSTOPPED(status) || status >> 16 == PTRACE_EVENT_EXIT) {
+      self->missed_stop = status ? status : -1;
+      return false;
+    }
+    if (WSTOPSIG(status) == (SIGTRAP | 0x80)) count--;
+  }
+  return true;
+}
+
+int64_t perform_call(thread *self, long number, const uint64_t arguments[6]) {
+  call *call = &self->call;
+  if (self->missed_stop) return -EINTR;
+  struct user_regs_struct registers = self->registers;
+  registers.orig_rax = number;
+  registers.rdi = arguments[0];
+  registers.rsi = arguments[1];
+  registers.rdx = arguments[2];
+  registers.r10 = arguments[3];
+  registers.r8 = arguments[4];
+  registers.r9 = arguments[5];
+  bool is_alive;
+  if (!call->is_performed) {
+    call->has_other_registers = memcmp(&registers, &self->registers, sizeof registers);
+    if (call->has_other_registers) trace(PTRACE_SETREGS, self->tid, 0, &registers);
+    is_alive = pass_call_stops(self, 1);
+  } else {
+    // The thread has left the kernel, and has to enter it again. No signal may be delivered in between.
+    uint64_t blocked, all = ~0ull;
+    registers.rip -= CALL_LENGTH;
+    registers.rax = number;
+    registers.orig_rax = (uint64_t)-1;
+    call->has_other_registers = true;
+    trace(PTRACE_SETREGS, self->tid, 0, &registers);
+    trace(PTRACE_GETSIGMASK, self->tid, sizeof blocked, &blocked);
+    trace(PTRACE_SETSIGMASK, self->tid, sizeof all, &all);
+    is_alive = pass_call_stops(self, 2);
+    if (is_alive) trace(PTRACE_SETSIGMASK, self->tid, sizeof blocked, &blocked);
+  }
+  call->is_performed = true;
+  call->kernel_result = is_alive ? ptrace(PTRACE_PEEKUSER, self->tid, offsetof(struct user_regs_struct, rax), 0) : -EINTR;
+  return call->kernel_result;
+}
+
+int64_t perform(thread *self) { return perform_call(self, self->call.number, self->call.arguments); }
+
+int64_t perform_with(thread *self, int place, uint64_t argument) {
+  uint64_t arguments[6];
+  memcpy(arguments, self->call.arguments, sizeof arguments);
+  arguments[place] = argument;
+  return perform_call(self, self->call.number, arguments);
+}
+
+void rewind_call(thread *self) {
+  struct user_regs_struct registers = self->registers;
+  registers.rip -= CALL_LENGTH;
+  registers.rax = registers.orig_rax;
+  registers.orig_rax = (uint64_t)-1;
+  trace(PTRACE_SETREGS, self->tid, 0, &registers);
+  free(self->logged_call);
+  self->logged_call = NULL;
+}
+
+// MARK: What the real kernel knows about a thread
+
+size_t read_proc_file(pid_t tid, const char *name, char *text, size_t room) {
+  char path[64];
+  snprintf(path, sizeof path, "/proc/%d/%s", tid, name);
+  SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
+  if (file < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("opening a file in /proc");
+  ssize_t count = file < 0 ? 0 : read(file, text, room - 1);
+  text[MAX(count, 0)] = 0;
+  return MAX(count, 0);
+}
+
+uint64_t find_field(const char *text, const char *name, int base) {
+  const char *line = strstr(text, name);
+  if (!line) return 0;
+  const char *last = memrchr(line, '\t', strchrnul(line + 1, '\n') - line);
+  return strtoull(last ? last : line + strlen(name), NULL, base);
+}
+
+uint64_t status_field(pid_t tid, const char *name, int base) {
+  char text[4096];
+  read_proc_file(tid, "status", text, sizeof text);
+  return find_field(text, name, base);
+}
+#endif

@@ -1,0 +1,153 @@
+// Linux AIO. The host reads and writes at once. A request that is also a sync ends when the library's caller says so.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <sys/eventfd.h>
+#include <sys/mman.h>
+
+#define MOST_EVENTS 65536
+
+typedef struct aio_context {
+  const process *owner;
+  /// The address of a page of zeros. libaio looks there for a ring of events, and makes the system call if it finds none.
+  pointer id;
+  /// How many more requests may be in progress or unread.
+  size_t room;
+  /// Of `struct io_event`.
+  buffer events;
+  struct aio_context *next;
+} aio_context;
+
+static aio_context **find_context(thread *self, pointer id) {
+  aio_context **link = &self->machine->aio_contexts;
+  while (*link && ((*link)->owner != self->process || (*link)->id != id)) link = &(*link)->next;
+  return link;
+}
+
+static void remove_context(vt_machine *machine, aio_context **link) {
+  aio_context *old = *link;
+  *link = old->next;
+  cancel_syncs(machine, old);
+  free(old->events.bytes);
+  free(old);
+}
+
+void remove_aio_contexts(vt_machine *machine, const process *owner) {
+  for (aio_context **link = &machine->aio_contexts; *link;) {
+    if ((*link)->owner == owner) {
+      remove_context(machine, link);
+    } else {
+      link = &(*link)->next;
+    }
+  }
+}
+
+HANDLER(io_setup, unsigned count, pointer to) {
+  pointer id;
+  if (!read_memory(self, to, &id, sizeof id)) return -EFAULT;
+  if (id || !count) return -EINVAL;
+  if (count > MOST_EVENTS) return -EAGAIN;
+  int64_t page = perform_as(self, SYS_mmap, 0, PAGE_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (page < 0) return page;
+  // Linux also has room for more requests than it was asked for.
+  aio_context new = {.owner = self->process, .id = page, .room = MAX(2 * count, 127), .next = machine->aio_contexts};
+  machine->aio_contexts = memcpy(allocate(sizeof new), &new, sizeof new);
+  return give(self, to, &new.id, sizeof new.id);
+}
+
+HANDLER(io_destroy, pointer id) {
+  aio_context **link = find_context(self, id);
+  if (!*link) return -EINVAL;
+  // The call waits for the requests that are in progress.
+  for (const pending_sync *each = machine->syncs; each; each = each->next) {
+    if (each->owner == *link) return wait_for(self, CHANGE, NEVER, 0, -ERESTARTSYS);
+  }
+  remove_context(machine, link);
+  return perform_as(self, SYS_munmap, id, PAGE_SIZE);
+}
+
+static void complete(aio_context *context, struct io_event event, int notified) {
+  append(&context->events, &event, sizeof event);
+  if (notified >= 0 && poll(&(struct pollfd){notified, POLLOUT, 0}, 1, 0) > 0) eventfd_write(notified, 1);
+}
+
+static void complete_sync(pending_sync *sync) { complete(sync->owner, sync->event, sync->notified); }
+
+static int64_t read_or_write(thread *self, const open_file *file, buffers *data, int64_t offset, bool writes) {
+  char *bytes = self->machine->scratch;
+  int64_t done = 0;
+  while (data->size) {
+    size_t count = MIN(data->size, MOST_BYTES);
+    if (writes && !read_buffers(self, data, bytes, count)) return done ?: -EFAULT;
+    int64_t result = writes ? write_for(self, file, bytes, count, offset + done) : pread(file->copy, bytes, count, offset + done);
+    if (result <= 0) return done ?: writes || !result ? result : -errno;
+    if (!writes && !write_buffers(self, data, bytes, result)) return done ?: -EFAULT;
+    skip_bytes(data, result);
+    done += result;
+  }
+  return done;
+}
+
+static int64_t submit(thread *self, aio_context *context, pointer address) {
+  struct iocb request;
+  if (!read_memory(self, address, &request, sizeof request)) return -EFAULT;
+  int command = request.aio_lio_opcode;
+  bool writes = command == IOCB_CMD_PWRITE || command == IOCB_CMD_PWRITEV, reads = command == IOCB_CMD_PREAD || command == IOCB_CMD_PREADV;
+  bool syncs = command == IOCB_CMD_FSYNC || command == IOCB_CMD_FDSYNC, notifies = request.aio_flags & IOCB_FLAG_RESFD;
+  SCOPED_FILE file = borrow(self, request.aio_fildes);
+  if (file.error || (!syncs && (fcntl(file.copy, F_GETFL) & O_ACCMODE) == (writes ? O_RDONLY : O_WRONLY))) return -EBADF;
+  bool is_file = S_ISREG(file.status.st_mode) && !(self->machine->network && file.status.st_dev == self->machine->proc_device);
+  if (!is_file || command == IOCB_CMD_POLL) return refuse(self, EINVAL, "Linux AIO on anything but a regular file");
+  if (!(writes || reads || syncs) || request.aio_offset < 0 || request.aio_offset > INT64_MAX / 2) return -EINVAL;
+  if (!context->room) return -EAGAIN;
+  buffers data;
+  one_buffer(request.aio_buf, syncs ? 0 : request.aio_nbytes, &data);
+  bool is_vector = command == IOCB_CMD_PREADV || command == IOCB_CMD_PWRITEV;
+  int64_t error = is_vector ? find_buffers(self, request.aio_buf, request.aio_nbytes, &data) : 0;
+  if (error) return error;
+  SCOPED_DESCRIPTOR notified = notifies ? copy_descriptor(self, request.aio_resfd) : -1;
+  char path[PATH_MAX];
+  if (notifies && strcmp(path_of(notified, path), "anon_inode:[eventfd]")) return notified < 0 ? -EBADF : -EINVAL;
+
+  context->room--;
+  struct io_event event = {.data = request.aio_data, .obj = address, .res = read_or_write(self, &file, &data, request.aio_offset, writes)};
+  bool needs_sync = syncs || (writes && event.res >= 0 && syncs_writes(&file, request.aio_rw_flags));
+  pending_sync *sync = needs_sync ? request_sync(self->machine, &file, context, complete_sync) : NULL;
+  if (!sync) {
+    complete(context, event, notified);
+    return 0;
+  }
+  sync->event = event;
+  sync->notified = notified;
+  notified = -1;
+  return 0;
+}
+
+HANDLER(io_submit, pointer id, long count, pointer requests) {
+  aio_context *context = *find_context(self, id);
+  if (!context || count < 0) return -EINVAL;
+  long done = 0;
+  for (pointer request; done < count; done++) {
+    int64_t error = read_memory(self, requests + done * sizeof request, &request, sizeof request) ? submit(self, context, request) : -EFAULT;
+    if (error) return done ?: error;
+  }
+  return done;
+}
+
+HANDLER(io_getevents, pointer id, long least, long most, pointer to, pointer timeout) {
+  aio_context *context = *find_context(self, id);
+  int64_t duration = read_timespec(self, timeout);
+  if (!context || least < 0 || least > most) return -EINVAL;
+  if (duration < 0) return duration;
+  long count = MIN((long)ELEMENT_COUNT(struct io_event, context->events), most);
+  int64_t result = count && count >= least ? 0 : wait_for(self, CHANGE, least ? deadline(self, duration) : AT_ONCE, 0, count ? 0 : -EINTR);
+  if (result || !count) return result;
+  if (!write_memory(self, to, context->events.bytes, count * sizeof(struct io_event))) return -EFAULT;
+  remove_bytes(&context->events, 0, count * sizeof(struct io_event));
+  context->room += count;
+  return count;
+}
+
+// Linux cannot cancel requests on files either.
+HANDLER(io_cancel) { return -EINVAL; }
+#endif

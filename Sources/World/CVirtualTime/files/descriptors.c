@@ -1,0 +1,54 @@
+// The host looks at a copy of a program's descriptor to find out what it is, and whether a call on it would block.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <search.h>
+
+int copy_descriptor(const thread *self, int descriptor) {
+  int copy = (int)syscall(SYS_pidfd_getfd, self->process->pidfd, descriptor, 0);
+  if (copy < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("copying the descriptor of a program");
+  return copy;
+}
+
+static int compare_inodes(const void *left, const void *right) {
+  const inode *one = left, *other = right;
+  if (one->number != other->number) return one->number < other->number ? -1 : 1;
+  return one->device < other->device ? -1 : one->device > other->device;
+}
+
+inode *find_inode(vt_machine *machine, dev_t device, ino_t number) {
+  inode key = {.device = device, .number = number, .changed_until = INT64_MAX};
+  inode **found = tsearch(&key, &machine->inodes, compare_inodes);
+  if (!found) vt_fail("allocating memory");
+  if (*found == &key) *found = memcpy(allocate(sizeof key), &key, sizeof key);
+  return *found;
+}
+
+open_file borrow(const thread *self, int descriptor) {
+  open_file file = {.copy = copy_descriptor(self, descriptor)};
+  // A process that is not isolated can deny the host its descriptors.
+  if (file.copy < 0) return (open_file){.error = errno == EBADF ? -EBADF : NATIVE, .copy = -1};
+  if (fstat(file.copy, &file.status)) vt_fail("fstat");
+  file.inode = find_inode(self->machine, file.status.st_dev, file.status.st_ino);
+  return file;
+}
+
+char *path_of(int copy, char *path) {
+  char link[32];
+  snprintf(link, sizeof link, "/proc/self/fd/%d", copy);
+  ssize_t length = readlink(link, path, PATH_MAX - 1);
+  path[MAX(length, 0)] = 0;
+  return path;
+}
+
+bool is_nonblocking(const open_file *file) { return fcntl(file->copy, F_GETFL) & O_NONBLOCK; }
+bool is_ready(const open_file *file, short events) { return poll(&(struct pollfd){file->copy, events, 0}, 1, 0) > 0; }
+
+int64_t perform_at_once(thread *self, const open_file *file, long number, const uint64_t arguments[6]) {
+  int flags = fcntl(file->copy, F_GETFL);
+  fcntl(file->copy, F_SETFL, flags | O_NONBLOCK);
+  int64_t result = perform_call(self, number, arguments);
+  fcntl(file->copy, F_SETFL, flags);
+  return result;
+}
+#endif

@@ -1,0 +1,269 @@
+// The calls that open, create, rename and remove files, and that change their attributes. The kernel carries them out, and the
+// host sets the times that they change.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <linux/openat2.h>
+#include <sys/time.h>
+#include <utime.h>
+
+int find_file(const thread *self, int folder, const char *name, bool follows_links, struct stat *status) {
+  char link[48], path[2 * PATH_MAX + 2];
+  int length = 0;
+  *path = 0;
+  // Of the links in `/proc` that lead to open files, only one at the beginning is followed. Programs shorten long paths with it.
+  if (!strncmp(name, "/proc/self/fd/", 14)) sscanf(name, "/proc/self/fd/%9d%n", &folder, &length);
+  if (length || *name != '/') {
+    snprintf(link, sizeof link, folder == AT_FDCWD ? "/proc/%d/cwd" : "/proc/%d/fd/%d", self->tid, folder);
+    if (stat(link, status)) return -errno;
+    if (!name[length]) return open(link, O_PATH | O_CLOEXEC);
+    // The name of a deleted folder may belong to another one now.
+    ssize_t size = status->st_nlink ? readlink(link, path, PATH_MAX) : -1;
+    if (size < 0) return -ENOENT;
+    strcpy(path + size, "/");
+  }
+  strcat(path, name + length);
+  struct open_how how = {.flags = O_PATH | O_CLOEXEC | (follows_links ? 0 : O_NOFOLLOW), .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+  int file;
+  // The kernel gives up on a path with `..` if any file of the real machine is renamed meanwhile.
+  do { file = (int)syscall(SYS_openat2, self->machine->root, path, &how, sizeof how); } while (file < 0 && errno == EAGAIN);
+  if (file < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("looking up a file");
+  if (file >= 0 && fstat(file, status)) vt_fail("fstat");
+  return file < 0 ? -errno : file;
+}
+
+// MARK: Times
+
+/// How a call names a file. Without a path, it means the descriptor `folder`.
+typedef struct {
+  int folder;
+  pointer path;
+  bool follows_links;
+} file_name;
+
+static file_name named(pointer path) { return (file_name){AT_FDCWD, path, false}; }
+static file_name followed(pointer path) { return (file_name){AT_FDCWD, path, true}; }
+static file_name named_in(int folder, pointer path) { return (file_name){folder, path, false}; }
+static file_name with_flags(int folder, pointer path, int flags) { return (file_name){folder, path, !(flags & AT_SYMLINK_NOFOLLOW)}; }
+
+/// The file, or the folder that has it; a null pointer if there is none.
+static inode *look_up(thread *self, file_name file, bool wants_folder) {
+  char name[PATH_MAX] = "";
+  struct stat status;
+  if (file.path && read_path(self, file.path, name)) return NULL;
+  if (wants_folder) {
+    size_t length = strlen(name);
+    while (length > 1 && name[length - 1] == '/') length--;
+    while (length && name[length - 1] != '/') length--;
+    name[length] = 0;
+  }
+  SCOPED_DESCRIPTOR found = find_file(self, file.folder, name, file.follows_links || wants_folder, &status);
+  return found < 0 ? NULL : find_inode(self->machine, status.st_dev, status.st_ino);
+}
+
+static void note_new_file(thread *self, file_name file) {
+  touch(self->machine, look_up(self, file, false), ACCESSED | MODIFIED | CHANGED | BORN);
+  touch(self->machine, look_up(self, file, true), MODIFIED | CHANGED);
+}
+
+static int64_t create(thread *self, file_name file) {
+  int64_t result = perform(self);
+  if (!result) note_new_file(self, file);
+  return result;
+}
+
+/// Carries out a call that changes which file some names have. A name with a path of 0 is left out.
+static int64_t change_names(thread *self, file_name linked, file_name first, file_name second) {
+  // The folder of a name cannot be found once it has been renamed itself.
+  inode *files[] = {
+    linked.path ? look_up(self, linked, false) : NULL, look_up(self, first, false), second.path ? look_up(self, second, false) : NULL};
+  inode *folders[] = {look_up(self, first, true), second.path ? look_up(self, second, true) : NULL};
+  int64_t result = perform(self);
+  for (size_t place = 0; place < COUNT(files) && !result; place++) touch(self->machine, files[place], CHANGED);
+  for (size_t place = 0; place < COUNT(folders) && !result; place++) touch(self->machine, folders[place], MODIFIED | CHANGED);
+  return result;
+}
+
+static int64_t change_attributes(thread *self, file_name file) {
+  int64_t result = perform(self);
+  if (!result) touch(self->machine, look_up(self, file, false), CHANGED);
+  return result;
+}
+
+static int64_t change_owner(thread *self, file_name file) {
+  // The kernel calls any other user invalid, because the machine's namespace has only one.
+  int64_t result = change_attributes(self, file);
+  return result == -EINVAL ? -EPERM : result;
+}
+
+/// `times` are those of access and of modification, or a null pointer for the present.
+static int64_t set_times(thread *self, file_name file, const struct timespec times[2]) {
+  int64_t result = perform(self);
+  inode *inode = result ? NULL : look_up(self, file, false);
+  if (!inode || (times && times[0].tv_nsec == UTIME_OMIT && times[1].tv_nsec == UTIME_OMIT)) return result;
+  touch(self->machine, inode, CHANGED);
+  for (int place = 0; place < 2; place++) {
+    int64_t *time = place ? &inode->modified : &inode->accessed, most = INT64_MAX / SECOND - 1;
+    if (!times || times[place].tv_nsec == UTIME_NOW) {
+      *time = self->machine->wall;
+    } else if (times[place].tv_nsec != UTIME_OMIT) {
+      *time = MAX(MIN(times[place].tv_sec, most), -most) * SECOND + times[place].tv_nsec;
+    }
+  }
+  return 0;
+}
+
+static int64_t set_microseconds(thread *self, file_name file, pointer address) {
+  struct timeval given[2];
+  if (!address || !read_memory(self, address, given, sizeof given)) return set_times(self, file, NULL);
+  if ((uint64_t)given[0].tv_usec >= 1000000 || (uint64_t)given[1].tv_usec >= 1000000) return -EINVAL;
+  return set_times(self, file, (struct timespec[]){{given[0].tv_sec, given[0].tv_usec * 1000}, {given[1].tv_sec, given[1].tv_usec * 1000}});
+}
+
+static const file_name none;
+
+HANDLER(mkdir, pointer path) { return create(self, named(path)); }
+HANDLER(mkdirat, int folder, pointer path) { return create(self, named_in(folder, path)); }
+HANDLER(mknod, pointer path) { return create(self, named(path)); }
+HANDLER(mknodat, int folder, pointer path) { return create(self, named_in(folder, path)); }
+HANDLER(symlink, pointer target, pointer path) { return create(self, named(path)); }
+HANDLER(symlinkat, pointer target, int folder, pointer path) { return create(self, named_in(folder, path)); }
+
+HANDLER(unlink, pointer path) { return change_names(self, none, named(path), none); }
+HANDLER(rmdir, pointer path) { return change_names(self, none, named(path), none); }
+HANDLER(unlinkat, int folder, pointer path) { return change_names(self, none, named_in(folder, path), none); }
+HANDLER(link, pointer old, pointer new) { return change_names(self, named(old), named(new), none); }
+HANDLER(rename, pointer old, pointer new) { return change_names(self, none, named(old), named(new)); }
+
+HANDLER(linkat, int old_folder, pointer old, int new_folder, pointer new, int flags) {
+  return change_names(self, (file_name){old_folder, old, flags & AT_SYMLINK_FOLLOW}, named_in(new_folder, new), none);
+}
+
+HANDLER(renameat, int old_folder, pointer old, int new_folder, pointer new) {
+  return change_names(self, none, named_in(old_folder, old), named_in(new_folder, new));
+}
+
+HANDLER(renameat2, int old_folder, pointer old, int new_folder, pointer new) { return typed_renameat(machine, self, old_folder, old, new_folder, new); }
+
+HANDLER(chmod, pointer path) { return change_attributes(self, followed(path)); }
+HANDLER(fchmod, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
+HANDLER(fchmodat, int folder, pointer path) { return change_attributes(self, with_flags(folder, path, 0)); }
+HANDLER(chown, pointer path) { return change_owner(self, followed(path)); }
+HANDLER(lchown, pointer path) { return change_owner(self, named(path)); }
+HANDLER(fchown, int descriptor) { return change_owner(self, named_in(descriptor, 0)); }
+HANDLER(fchownat, int folder, pointer path, int user, int group, int flags) { return change_owner(self, with_flags(folder, path, flags)); }
+HANDLER(setxattr, pointer path) { return change_attributes(self, followed(path)); }
+HANDLER(lsetxattr, pointer path) { return change_attributes(self, named(path)); }
+HANDLER(fsetxattr, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
+HANDLER(removexattr, pointer path) { return change_attributes(self, followed(path)); }
+HANDLER(lremovexattr, pointer path) { return change_attributes(self, named(path)); }
+HANDLER(fremovexattr, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
+
+HANDLER(utimes, pointer path, pointer times) { return set_microseconds(self, followed(path), times); }
+HANDLER(futimesat, int folder, pointer path, pointer times) { return set_microseconds(self, with_flags(folder, path, 0), times); }
+
+HANDLER(utime, pointer path, pointer times) {
+  struct utimbuf given;
+  if (!times || !read_memory(self, times, &given, sizeof given)) return set_times(self, followed(path), NULL);
+  return set_times(self, followed(path), (struct timespec[]){{given.actime, 0}, {given.modtime, 0}});
+}
+
+HANDLER(utimensat, int folder, pointer path, pointer times, int flags) {
+  struct timespec given[2];
+  return set_times(self, with_flags(folder, path, flags), times && read_memory(self, times, given, sizeof given) ? given : NULL);
+}
+
+// MARK: Opening
+
+static int64_t perform_open(thread *self, file_name file, int flags, mode_t mode) {
+  return perform_as(self, SYS_openat, file.folder, file.path, (unsigned)flags, mode);
+}
+
+/// Whether a pipe has a writer, or has had one since `reader` was opened.
+static bool has_writer(int reader) {
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC)) vt_fail("creating a pipe");
+  bool is_found = tee(reader, ends[1], 1, SPLICE_F_NONBLOCK) || poll(&(struct pollfd){reader, POLLIN, 0}, 1, 0) > 0;
+  close(ends[0]);
+  close(ends[1]);
+  return is_found;
+}
+
+static int reopen(int found, int access) {
+  char link[32];
+  snprintf(link, sizeof link, "/proc/self/fd/%d", found);
+  return open(link, access | O_NONBLOCK | O_CLOEXEC);
+}
+
+/// Opens one end of a named pipe, which waits for the other one. While a reader waits, the host has the pipe open for it.
+static int64_t open_pipe(thread *self, file_name file, int flags, int found) {
+  bool reads = (flags & O_ACCMODE) == O_RDONLY;
+  if (reads && !self->files) {
+    self->files = self->copies = allocate(sizeof *self->files);
+    self->copies->fd = reopen(found, O_RDONLY);
+    self->file_count = 1;
+  }
+  int64_t result = reads && self->copies->fd >= 0 && !has_writer(self->copies->fd) ? -ENXIO : perform_open(self, file, flags | O_NONBLOCK, 0);
+  if (result == -ENXIO) return wait_for(self, CHANGE, NEVER, 0, -ERESTARTSYS);
+  SCOPED_DESCRIPTOR copy = result < 0 ? -1 : copy_descriptor(self, (int)result);
+  if (copy >= 0) fcntl(copy, F_SETFL, flags);
+  // The writer may be gone already. `poll` reports the end only to a reader that has seen one.
+  if (copy >= 0 && reads) close(reopen(found, O_WRONLY));
+  return result;
+}
+
+/// A writer that waits for this reader opens its end before the reader goes on, which would otherwise find no writer.
+static int64_t open_pipe_at_once(thread *self) {
+  int64_t result = perform(self);
+  for (size_t place = 0; place < self->machine->thread_count; place++) {
+    if (self->machine->threads[place]->waits == CHANGE) make_ready(self->machine->threads[place]);
+  }
+  return finish_and_yield(self, result);
+}
+
+static bool is_installed(const char *name) { return (!strncmp(name, "/usr/", 5) || !strncmp(name, "/lib/", 5)) && !strstr(name, ".."); }
+
+static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mode) {
+  vt_machine *machine = self->machine;
+  char name[PATH_MAX];
+  int64_t error = read_path(self, file.path, name);
+  if (error || flags & O_PATH || is_installed(name)) return error ?: NATIVE;
+  struct stat status;
+  file.follows_links = !(flags & O_NOFOLLOW);
+  SCOPED_DESCRIPTOR found = find_file(self, file.folder, name, file.follows_links, &status);
+  if (found >= 0 && (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL)) return NATIVE;
+  if (found >= 0 && S_ISFIFO(status.st_mode) && status.st_dev != machine->pipe_device) {
+    if (is_real_pipe(machine, &status)) return -EACCES;
+    return flags & O_NONBLOCK || (flags & O_ACCMODE) == O_RDWR ? open_pipe_at_once(self) : open_pipe(self, file, flags, found);
+  }
+  // A terminal sends signals.
+  if (found >= 0 && status.st_dev == machine->terminal_device) machine->has_hidden_signals = true;
+  bool creates = found < 0 && flags & O_CREAT, is_unnamed = (flags & O_TMPFILE) == O_TMPFILE;
+  bool truncates = found >= 0 && flags & O_TRUNC && S_ISREG(status.st_mode);
+  if (!creates && !is_unnamed && !truncates && !(flags & O_DIRECT)) return NATIVE;
+  // Older kernels do not have it for files in memory.
+  if (flags & O_DIRECT) note_approximation(self, "O_DIRECT has no effect.");
+  int64_t result = flags & O_DIRECT ? perform_open(self, file, flags & ~O_DIRECT, mode) : perform(self);
+  if (result < 0) return result;
+  SCOPED_FILE opened = borrow(self, (int)result);
+  if (opened.error) return result;
+  if (truncates) note_change(self, &opened, 0, 0);
+  if (creates || is_unnamed) touch(machine, opened.inode, ACCESSED | MODIFIED | CHANGED | BORN);
+  if (creates) touch(machine, look_up(self, file, true), MODIFIED | CHANGED);
+  return result;
+}
+
+HANDLER(open, pointer path, int flags, mode_t mode) { return open_file_for(self, named(path), flags, mode); }
+HANDLER(openat, int folder, pointer path, int flags, mode_t mode) { return open_file_for(self, named_in(folder, path), flags, mode); }
+HANDLER(creat, pointer path, mode_t mode) { return open_file_for(self, named(path), O_CREAT | O_WRONLY | O_TRUNC, mode); }
+
+HANDLER(openat2, int folder, pointer path, pointer how_at, size_t size) {
+  struct open_how how;
+  if (size < sizeof how || !read_memory(self, how_at, &how, sizeof how)) return size < sizeof how ? -EINVAL : -EFAULT;
+  // The host would look for another file than the kernel.
+  if (how.resolve & RESOLVE_IN_ROOT) return refuse(self, ENOSYS, "openat2 with RESOLVE_IN_ROOT");
+  return open_file_for(self, named_in(folder, path), (int)how.flags, (mode_t)how.mode);
+}
+
+void note_bound_socket(thread *self, pointer path) { note_new_file(self, named(path)); }
+#endif

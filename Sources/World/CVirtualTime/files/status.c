@@ -1,0 +1,227 @@
+// What programs learn about files. The real numbers, times, owners and orders differ from run to run.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <dirent.h>
+#include <linux/magic.h>
+#include <search.h>
+#include <sys/statfs.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+
+// MARK: Times and numbers
+
+void touch(vt_machine *machine, inode *file, int times) {
+  if (!file) return;
+  if (!file->has_times) {
+    // The library's caller has created the file before it started a program, or the file is a real one.
+    int64_t time = is_own_device(machine, file->device) ? machine->launch_wall : machine->first_wall;
+    file->accessed = file->modified = file->changed = file->born = time;
+    file->has_times = true;
+  }
+  if (times & ACCESSED) file->accessed = machine->wall;
+  if (times & MODIFIED) file->modified = machine->wall;
+  if (times & CHANGED) file->changed = machine->wall;
+  if (times & BORN) file->born = machine->wall;
+}
+
+void note_access(vt_machine *machine, inode *file) {
+  touch(machine, file, 0);
+  bool is_old = file->accessed <= MAX(file->modified, file->changed) || file->accessed < machine->wall - 86400 * SECOND;
+  if (is_old) touch(machine, file, ACCESSED);
+}
+
+uint64_t shown_inode(vt_machine *machine, dev_t device, ino_t number) {
+  inode *file = find_inode(machine, device, number);
+  // The kernel may forget a file in `/proc`, and give it another number. That must not change the numbers of other files.
+  if (!file->shown_number) file->shown_number = device == machine->proc_device ? ++machine->shown_proc_inodes : ++machine->shown_inodes;
+  return file->shown_number;
+}
+
+dev_t shown_device(const vt_machine *machine, dev_t device) {
+  // MariaDB does not sync a log that is on the device of `/dev/shm`.
+  return device == machine->proc_device ? makedev(0, 4) : makedev(8, device == machine->disk_device ? 2 : 1);
+}
+
+// MARK: The status of a file
+
+/// Whether a call is about a file of an installed package. Such files have the same times everywhere, and Python and Java
+/// compare these with the times in their caches.
+static bool is_installed(const thread *self, int folder, pointer path) {
+  char name[PATH_MAX];
+  if (!path || read_path(self, path, name) || *name != '/') {
+    SCOPED_DESCRIPTOR copy = copy_descriptor(self, folder);
+    path_of(copy, name);
+  }
+  // The others are links into the first.
+  return !strncmp(name, "/usr/", 5) || !strncmp(name, "/bin/", 5) || !strncmp(name, "/sbin/", 6) || !strncmp(name, "/lib", 4);
+}
+
+/// Returns the time at which the file was created.
+static struct timespec hide_machine(const thread *self, struct stat *status, int folder, pointer path) {
+  vt_machine *machine = self->machine;
+  dev_t device = status->st_dev;
+  inode *file = find_inode(machine, device, status->st_ino);
+  bool is_mounted = !is_own_device(machine, device) && status->st_nlink && !S_ISSOCK(status->st_mode) && !S_ISFIFO(status->st_mode)
+    && device != machine->proc_device && device != machine->terminal_device;
+  touch(machine, file, 0);
+  struct timespec born = to_timespec(file->born);
+  if (is_mounted && S_ISREG(status->st_mode) && is_installed(self, folder, path)) {
+    born = status->st_atim = status->st_ctim = status->st_mtim;
+  } else {
+    status->st_atim = to_timespec(file->accessed);
+    status->st_mtim = to_timespec(file->modified);
+    status->st_ctim = to_timespec(file->changed);
+  }
+  if (S_ISDIR(status->st_mode)) status->st_size = device == machine->proc_device ? 0 : 4096;
+  if (is_mounted || device == machine->proc_device) status->st_nlink = 1;
+  status->st_uid = status->st_gid = is_mounted || (device == machine->proc_device && status->st_uid != USER) ? 0 : USER;
+  status->st_ino = shown_inode(machine, device, status->st_ino);
+  status->st_dev = shown_device(machine, device);
+  status->st_blksize = 4096;
+  status->st_blocks = (status->st_size / 4096 + (status->st_size % 4096 != 0)) * 8;
+  return born;
+}
+
+static int64_t describe_file(thread *self, int folder, pointer path, pointer to) {
+  struct stat status;
+  int64_t result = perform(self);
+  if (result || !read_memory(self, to, &status, sizeof status)) return result;
+  hide_machine(self, &status, folder, path);
+  return give(self, to, &status, sizeof status);
+}
+
+HANDLER(stat, pointer path, pointer to) { return describe_file(self, AT_FDCWD, path, to); }
+HANDLER(lstat, pointer path, pointer to) { return describe_file(self, AT_FDCWD, path, to); }
+HANDLER(fstat, int descriptor, pointer to) { return describe_file(self, descriptor, 0, to); }
+HANDLER(newfstatat, int folder, pointer path, pointer to) { return describe_file(self, folder, path, to); }
+
+static struct statx_timestamp stamp(struct timespec time) { return (struct statx_timestamp){.tv_sec = time.tv_sec, .tv_nsec = (uint32_t)time.tv_nsec}; }
+
+HANDLER(statx, int folder, pointer path, int flags, unsigned mask, pointer to) {
+  struct stat status;
+  if ((flags & AT_STATX_SYNC_TYPE) == AT_STATX_SYNC_TYPE || mask & STATX__RESERVED) return -EINVAL;
+  int64_t result = perform_as(self, SYS_newfstatat, folder, path, ARGUMENT_ROOM, flags & ~AT_STATX_SYNC_TYPE);
+  if (result || !read_memory(self, ARGUMENT_ROOM, &status, sizeof status)) return result;
+  struct timespec born = hide_machine(self, &status, folder, path);
+  struct statx extended = {
+    .stx_mask = STATX_BASIC_STATS | STATX_BTIME, .stx_blksize = (uint32_t)status.st_blksize, .stx_nlink = (uint32_t)status.st_nlink,
+    .stx_uid = status.st_uid, .stx_gid = status.st_gid, .stx_mode = (uint16_t)status.st_mode, .stx_ino = status.st_ino,
+    .stx_size = status.st_size, .stx_blocks = status.st_blocks, .stx_atime = stamp(status.st_atim), .stx_btime = stamp(born),
+    .stx_ctime = stamp(status.st_ctim), .stx_mtime = stamp(status.st_mtim), .stx_rdev_major = major(status.st_rdev),
+    .stx_rdev_minor = minor(status.st_rdev), .stx_dev_major = major(status.st_dev), .stx_dev_minor = minor(status.st_dev),
+  };
+  return give(self, to, &extended, sizeof extended);
+}
+
+static int64_t describe_file_system(thread *self, pointer to) {
+  struct statfs real;
+  int64_t result = perform(self);
+  if (result || !read_memory(self, to, &real, sizeof real)) return result;
+  // The flag says that the other flags are valid.
+  struct statfs shown = {.f_type = real.f_type, .f_bsize = 4096, .f_frsize = 4096, .f_namelen = 255, .f_flags = 0x20 | (real.f_flags & ST_RDONLY)};
+  if (real.f_type != PROC_SUPER_MAGIC && real.f_type != DEVPTS_SUPER_MAGIC && real.f_type != PIPEFS_MAGIC && real.f_type != SOCKFS_MAGIC) {
+    shown.f_type = EXT4_SUPER_MAGIC;
+    shown.f_blocks = 1 << 24;
+    shown.f_bfree = shown.f_bavail = self->machine->is_disk_full ? 0 : 1 << 23;
+    shown.f_files = 1 << 22;
+    shown.f_ffree = 1 << 21;
+    note_approximation(self, "statfs reports 32 GiB of free space until a fault fills the disk.");
+  }
+  return give(self, to, &shown, sizeof shown);
+}
+
+HANDLER(statfs, pointer path, pointer to) { return describe_file_system(self, to); }
+HANDLER(fstatfs, int descriptor, pointer to) { return describe_file_system(self, to); }
+
+// MARK: Links
+
+/// The links in `/proc` have the real numbers of pipes, sockets and namespaces.
+static int64_t read_link(thread *self, int folder, pointer path, pointer to, int room) {
+  vt_machine *machine = self->machine;
+  char name[PATH_MAX], text[ARGUMENT_ROOM_SIZE + 1] = "", kind[24];
+  if (room <= 0 || read_path(self, path, name) || (*name == '/' && strncmp(name, "/proc/", 6) && strncmp(name, "/dev/", 5))) return NATIVE;
+  int64_t length = perform_as(self, SYS_readlinkat, folder, path, ARGUMENT_ROOM, ARGUMENT_ROOM_SIZE);
+  if (length < 0 || !read_memory(self, ARGUMENT_ROOM, text, length)) return length;
+  if (length == ARGUMENT_ROOM_SIZE) return perform(self);
+  ino_t number;
+  if (sscanf(text, "%20[a-z_]:[%lu]", kind, &number) == 2) {
+    bool is_pipe = !strcmp(kind, "pipe"), is_socket = !strcmp(kind, "socket");
+    dev_t device = is_pipe ? machine->pipe_device : is_socket ? machine->socket_device : 0;
+    length = is_pipe && find_inode(machine, device, number)->timer ? sprintf(text, "anon_inode:[timerfd]")
+      : sprintf(text, "%s:[%lu]", kind, shown_inode(machine, device, number));
+  }
+  return give(self, to, text, MIN(length, room)) ?: MIN(length, room);
+}
+
+HANDLER(readlink, pointer path, pointer to, int room) { return read_link(self, AT_FDCWD, path, to, room); }
+HANDLER(readlinkat, int folder, pointer path, pointer to, int room) { return read_link(self, folder, path, to, room); }
+
+// MARK: Folders
+// A folder is listed in the order of its names, because the real order depends on the file system, and on how the folder was filled.
+// The position of its descriptor is the number of the last name that was listed. It stays valid while files come and go.
+
+typedef struct {
+  off_t number;
+  char text[];
+} listed_name;
+
+static int compare_listed(const void *left, const void *right) { return strcmp(((const listed_name *)left)->text, ((const listed_name *)right)->text); }
+
+static off_t number_of(vt_machine *machine, const char *text) {
+  listed_name *new = allocate(sizeof *new + strlen(text) + 1);
+  strcpy(new->text, text);
+  listed_name **found = tsearch(new, &machine->listed_names, compare_listed);
+  if (!found) vt_fail("allocating memory");
+  if (*found == new) {
+    append(&machine->names, &new, sizeof new);
+    new->number = ELEMENT_COUNT(listed_name *, machine->names);
+  } else {
+    free(new);
+  }
+  return (*found)->number;
+}
+
+/// Processes and descriptors are in the order of their numbers.
+static int compare_in_proc(const struct dirent64 **one, const struct dirent64 **other) { return strverscmp((*one)->d_name, (*other)->d_name); }
+static int compare_names(const struct dirent64 **one, const struct dirent64 **other) { return strcmp((*one)->d_name, (*other)->d_name); }
+
+void forget_listing(vt_machine *machine) {
+  while (machine->listing.count > 0) free(machine->listing.entries[--machine->listing.count]);
+  free(machine->listing.entries);
+  memset(&machine->listing, 0, sizeof machine->listing);
+}
+
+HANDLER(getdents64, int descriptor, pointer to, unsigned room) {
+  SCOPED_FILE folder = borrow(self, descriptor);
+  if (folder.error || !S_ISDIR(folder.status.st_mode)) return NATIVE;
+  bool is_in_proc = folder.status.st_dev == machine->proc_device;
+  off_t position = lseek(folder.copy, 0, SEEK_CUR);
+  if (position < 0) return NATIVE;
+  // A listing need not show what has changed since its beginning.
+  if (!position || machine->listing.folder != folder.inode) {
+    forget_listing(machine);
+    machine->listing.folder = folder.inode;
+    machine->listing.count = scandirat64(folder.copy, ".", &machine->listing.entries, NULL, is_in_proc ? compare_in_proc : compare_names);
+  }
+  struct dirent64 **entries = machine->listing.entries;
+  int count = machine->listing.count;
+  if (count < 0) return NATIVE;
+  bool is_known = position && (size_t)position <= ELEMENT_COUNT(listed_name *, machine->names);
+  const char *last = is_known ? ELEMENTS(listed_name *, machine->names)[position - 1]->text : "";
+  SCOPED_BUFFER listed = {0};
+  int next = position && !is_known ? count : 0;
+  while (next < count && (is_in_proc ? strverscmp : strcmp)(entries[next]->d_name, last) <= 0) next++;
+  for (; next < count && listed.count + entries[next]->d_reclen <= room; next++) {
+    const struct dirent64 *entry = entries[next];
+    struct dirent64 *record = memset(extend(&listed, entry->d_reclen), 0, entry->d_reclen);
+    memcpy(record, entry, offsetof(struct dirent64, d_name) + strlen(entry->d_name));
+    record->d_ino = shown_inode(machine, folder.status.st_dev, entry->d_ino);
+    record->d_off = position = number_of(machine, entry->d_name);
+  }
+  int64_t result = !listed.count && next < count ? -EINVAL : give(self, to, listed.bytes, listed.count) ?: (int64_t)listed.count;
+  if (result > 0 && lseek(folder.copy, position, SEEK_SET) < 0) vt_fail("listing a folder");
+  if (is_own_device(machine, folder.status.st_dev)) note_access(machine, folder.inode);
+  return result;
+}
+#endif

@@ -1,0 +1,292 @@
+// The calls that read and write. The kernel carries them out unless they would block, or the file is one of the host's.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <sys/inotify.h>
+#include <sys/sysmacros.h>
+
+/// A pipe or a Unix socket with any room takes a write of this size at once.
+#define ATOMIC_WRITE 4096
+
+// MARK: Pipes, Unix sockets and terminals
+
+static bool is_terminal(const struct stat *status) {
+  return S_ISCHR(status->st_mode) && (major(status->st_rdev) == 5 || major(status->st_rdev) >= 136);
+}
+
+static bool is_stream_socket(const open_file *file) {
+  int type = 0;
+  getsockopt(file->copy, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type});
+  return type == SOCK_STREAM;
+}
+
+/// Whether the thread's call is one of several, or is made with another system call than its own.
+static bool is_indirect(const thread *self) {
+  return self->call.number == SYS_vmsplice || self->call.number == SYS_sendmmsg || self->call.number == SYS_recvmmsg;
+}
+
+/// Lets the kernel transfer what it can without blocking. After the first part, the others follow buffer by buffer.
+static int64_t transfer_part(thread *self, const open_file *file, const transfer *transfer) {
+  const call *call = &self->call;
+  if (!call->progress && !is_indirect(self)) return perform_at_once(self, file, call->number, call->arguments);
+  uint64_t descriptor = call->arguments[0], flags = transfer->flags & ~MSG_WAITFORONE;
+  if (!call->progress && transfer->header) {
+    return perform_at_once(self, file, transfer->writes ? SYS_sendmsg : SYS_recvmsg, (uint64_t[6]){descriptor, transfer->header, flags});
+  }
+  const struct iovec *part = transfer->data->parts;
+  while (!part->iov_len) part++;
+  long number = transfer->is_message ? (transfer->writes ? SYS_sendto : SYS_recvfrom) : transfer->writes ? SYS_write : SYS_read;
+  return perform_at_once(self, file, number, (uint64_t[6]){descriptor, (pointer)part->iov_base, part->iov_len, flags});
+}
+
+/// A terminal passes on its bytes, and sends its signals, in a thread of the kernel.
+static void settle_terminal(thread *self) {
+  usleep(2000);
+  note_approximation(self, "The real kernel decides when the echo and the signals of a pseudo-terminal appear.");
+}
+
+/// Transfers as much as the call has to before it returns, and lets the thread wait in between.
+static int64_t transfer_in_parts(thread *self, const open_file *file, const transfer *transfer, bool may_wait) {
+  uint64_t *progress = &self->call.progress;
+  bool is_stream = !S_ISSOCK(file->status.st_mode) || is_stream_socket(file);
+  bool wants_all = may_wait && is_stream && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
+  skip_bytes(transfer->data, *progress);
+  int64_t result;
+  while ((result = transfer_part(self, file, transfer)) > 0) {
+    self->machine->changes++;
+    if (transfer->writes && is_terminal(&file->status)) settle_terminal(self);
+    if (!wants_all || (size_t)result >= transfer->data->size) return *progress + result;
+    *progress += result;
+    skip_bytes(transfer->data, result);
+  }
+  if (result == -EAGAIN && may_wait) result = wait_for_file(self, file, transfer->writes ? POLLOUT : POLLIN);
+  return result != WAITS && *progress ? (int64_t)*progress : result;
+}
+
+static bool may_wait_for(const open_file *file, const transfer *transfer) {
+  return !(transfer->flags & (MSG_DONTWAIT | MSG_ERRQUEUE)) && !is_nonblocking(file);
+}
+
+// MARK: Reading
+
+static bool is_random_device(const struct stat *status) {
+  return S_ISCHR(status->st_mode) && (status->st_rdev == makedev(1, 8) || status->st_rdev == makedev(1, 9));
+}
+
+/// The watchdog's signal would cut a long read from `/dev/zero` short.
+static int64_t fill_with_zeros(thread *self, buffers *room) {
+  int64_t done = 0;
+  memset(self->machine->scratch, 0, MIN(room->size, MOST_BYTES));
+  for (size_t count; (count = MIN(room->size, MOST_BYTES)); done += count) {
+    if (!write_buffers(self, room, self->machine->scratch, count)) return done ?: -EFAULT;
+    skip_bytes(room, count);
+  }
+  return done;
+}
+
+/// Whether the file has no name, and is of this kind.
+static bool is_anonymous(const open_file *file, const char *kind) {
+  char path[PATH_MAX];
+  return !strncmp(path_of(file->copy, path), "anon_inode:", 11) && strstr(path, kind);
+}
+
+/// Replaces the cookies of renamed files, which count the renamings of the whole real machine.
+static int64_t read_notifications(thread *self, const transfer *transfer) {
+  buffer *cookies = &self->machine->cookies;
+  int64_t size = perform(self);
+  char *bytes = self->machine->scratch;
+  if (size <= 0 || size > MOST_BYTES || !read_buffers(self, transfer->data, bytes, size)) return size;
+  for (struct inotify_event *event = (void *)bytes; (char *)event < bytes + size; event = (void *)(event->name + event->len)) {
+    if (!event->cookie) continue;
+    size_t place = ELEMENT_COUNT(uint32_t, *cookies);
+    while (place && ELEMENTS(uint32_t, *cookies)[place - 1] != event->cookie) place--;
+    if (!place) append(cookies, &event->cookie, sizeof event->cookie);
+    event->cookie = (uint32_t)(place ?: ELEMENT_COUNT(uint32_t, *cookies));
+  }
+  write_buffers(self, transfer->data, bytes, size);
+  return size;
+}
+
+static int64_t watch_for_cookies(vt_machine *machine) {
+  machine->uses_inotify = true;
+  return NATIVE;
+}
+
+HANDLER(inotify_init) { return watch_for_cookies(machine); }
+HANDLER(inotify_init1) { return watch_for_cookies(machine); }
+
+static int64_t read_file(thread *self, const open_file *file, const transfer *transfer) {
+  vt_machine *machine = self->machine;
+  mode_t mode = file->status.st_mode;
+  if (S_ISREG(mode) && machine->network && file->status.st_dev == machine->proc_device) return read_from_proc(self, file, transfer);
+  if (is_random_device(&file->status)) return fill_randomly(self, transfer->data);
+  if (S_ISCHR(mode) && file->status.st_rdev == makedev(1, 5)) return fill_with_zeros(self, transfer->data);
+  // Newer kernels call files without a name regular.
+  if (S_ISDIR(mode) || (S_ISREG(mode) && (file->status.st_size || !is_anonymous(file, "")))) {
+    if (is_own_device(machine, file->status.st_dev)) note_access(machine, file->inode);
+    return NATIVE;
+  }
+  if (transfer->offset >= 0) return NATIVE;
+  bool is_plain = !is_indirect(self) && !(transfer->flags & (MSG_WAITALL | MSG_OOB)) && !is_terminal(&file->status);
+  if (!is_plain) return transfer_in_parts(self, file, transfer, may_wait_for(file, transfer));
+  if (is_ready(file, POLLIN)) {
+    bool may_be_inotify = machine->uses_inotify && !S_ISFIFO(mode) && !S_ISSOCK(mode);
+    return may_be_inotify && is_anonymous(file, "inotify") ? read_notifications(self, transfer) : NATIVE;
+  }
+  int flags = fcntl(file->copy, F_GETFL);
+  if ((flags & O_ACCMODE) == O_WRONLY || (!transfer->data->size && !transfer->is_message)) return NATIVE;
+  if (flags & O_NONBLOCK || transfer->flags & (MSG_DONTWAIT | MSG_ERRQUEUE)) return wait_for(self, CHANGE, AT_ONCE, NATIVE, 0);
+  if (signals_to_read(self) && is_anonymous(file, "signalfd")) return NATIVE;
+  // A named pipe that has never had a writer is at its end, although `poll` does not say so.
+  if (S_ISFIFO(mode) && file->status.st_dev != machine->pipe_device) return transfer_in_parts(self, file, transfer, true);
+  return wait_for_file(self, file, POLLIN);
+}
+
+// MARK: Writing
+
+void pass_input(vt_program *program) {
+  buffer *unread = &program->streams[0].pending;
+  while (unread->count) {
+    int64_t count = vt_write_quietly(program->streams[0].pipe, unread->bytes, unread->count);
+    if (count <= 0) return;
+    remove_bytes(unread, 0, count);
+  }
+}
+
+/// Copies what the thread writes to standard output or error, so that no pipe can be full.
+static int64_t write_to_output(thread *self, const buffers *data, buffer *output) {
+  const size_t most = 16 << 20;
+  // The caller has to take what is there first.
+  if (output->count > most) {
+    block(self, NAP, self->machine->monotonic + MILLISECOND);
+    return WAITS;
+  }
+  size_t size = MIN(data->size, 8 * most);
+  if (read_buffers(self, data, extend(output, size), size)) return size;
+  output->count -= size;
+  return -EFAULT;
+}
+
+static int64_t write_file(thread *self, const open_file *file, const transfer *transfer) {
+  if (S_ISREG(file->status.st_mode)) return write_to_file(self, file, transfer);
+  if (transfer->offset >= 0) return NATIVE;
+  if (file->inode->output) return write_to_output(self, transfer->data, file->inode->output);
+  int64_t error = check_destination(self, transfer->name, transfer->name_size);
+  if (error) return error;
+  bool may_wait = may_wait_for(file, transfer), is_plain = !is_indirect(self) && !is_terminal(&file->status);
+  bool is_short = transfer->data->size <= ATOMIC_WRITE && !transfer->name && !self->call.is_performed;
+  return is_plain && (!may_wait || (is_short && is_ready(file, POLLOUT))) ? NATIVE : transfer_in_parts(self, file, transfer, may_wait);
+}
+
+// MARK: All calls
+
+int64_t transfer_bytes(thread *self, int descriptor, transfer *transfer) {
+  SCOPED_FILE file = borrow(self, descriptor);
+  if (file.error) return file.error;
+  if (file.inode->socket) return transfer->offset >= 0 ? -ESPIPE : transfer_on_socket(self, &file, transfer);
+  if (transfer->is_message && !S_ISSOCK(file.status.st_mode)) return -ENOTSOCK;
+  if (file.inode->timer) return read_timer(self, &file, transfer);
+  if (is_real_pipe(self->machine, &file.status)) return -EACCES;
+  return transfer->writes ? write_file(self, &file, transfer) : read_file(self, &file, transfer);
+}
+
+static int64_t transfer_one(thread *self, int descriptor, pointer bytes, size_t count, transfer transfer) {
+  buffers data;
+  one_buffer(bytes, count, transfer.data = &data);
+  return transfer_bytes(self, descriptor, &transfer);
+}
+
+static int64_t transfer_several(thread *self, int descriptor, pointer vector, uint64_t count, transfer transfer) {
+  buffers data;
+  return find_buffers(self, vector, count, transfer.data = &data) ?: transfer_bytes(self, descriptor, &transfer);
+}
+
+#define READ(...) (transfer){.writes = false, __VA_ARGS__}
+#define WRITE(...) (transfer){.writes = true, __VA_ARGS__}
+
+HANDLER(read, int descriptor, pointer bytes, size_t count) { return transfer_one(self, descriptor, bytes, count, READ(.offset = -1)); }
+HANDLER(write, int descriptor, pointer bytes, size_t count) { return transfer_one(self, descriptor, bytes, count, WRITE(.offset = -1)); }
+
+HANDLER(pread64, int descriptor, pointer bytes, size_t count, off_t offset) {
+  return offset < 0 ? -EINVAL : transfer_one(self, descriptor, bytes, count, READ(.offset = offset));
+}
+
+HANDLER(pwrite64, int descriptor, pointer bytes, size_t count, off_t offset) {
+  return offset < 0 ? -EINVAL : transfer_one(self, descriptor, bytes, count, WRITE(.offset = offset));
+}
+
+HANDLER(readv, int descriptor, pointer vector, uint64_t count) { return transfer_several(self, descriptor, vector, count, READ(.offset = -1)); }
+HANDLER(writev, int descriptor, pointer vector, uint64_t count) { return transfer_several(self, descriptor, vector, count, WRITE(.offset = -1)); }
+
+HANDLER(preadv, int descriptor, pointer vector, uint64_t count, off_t offset) {
+  return offset < 0 ? -EINVAL : transfer_several(self, descriptor, vector, count, READ(.offset = offset));
+}
+
+HANDLER(pwritev, int descriptor, pointer vector, uint64_t count, off_t offset) {
+  return offset < 0 ? -EINVAL : transfer_several(self, descriptor, vector, count, WRITE(.offset = offset));
+}
+
+// Whether the kernel could do without waiting would depend on its version and on its cache, so RWF_NOWAIT is not supported.
+
+HANDLER(preadv2, int descriptor, pointer vector, uint64_t count, off_t offset, long unused, int flags) {
+  if (flags & RWF_NOWAIT) return -EOPNOTSUPP;
+  return offset < -1 ? -EINVAL : transfer_several(self, descriptor, vector, count, READ(.offset = offset, .file_flags = flags));
+}
+
+HANDLER(pwritev2, int descriptor, pointer vector, uint64_t count, off_t offset, long unused, int flags) {
+  if (flags & RWF_NOWAIT) return -EOPNOTSUPP;
+  return offset < -1 ? -EINVAL : transfer_several(self, descriptor, vector, count, WRITE(.offset = offset, .file_flags = flags));
+}
+
+HANDLER(vmsplice, int descriptor, pointer vector, uint64_t count, unsigned flags) {
+  SCOPED_FILE pipe = borrow(self, descriptor);
+  if (pipe.error || !S_ISFIFO(pipe.status.st_mode)) return -EBADF;
+  bool writes = (fcntl(pipe.copy, F_GETFL) & O_ACCMODE) != O_RDONLY;
+  transfer transfer = {.writes = writes, .offset = -1, .flags = flags & SPLICE_F_NONBLOCK ? MSG_DONTWAIT : 0};
+  return count ? transfer_several(self, descriptor, vector, count, transfer) : 0;
+}
+
+HANDLER(sendto, int descriptor, pointer bytes, size_t count, int flags, pointer name, socklen_t size) {
+  return transfer_one(self, descriptor, bytes, count, WRITE(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size = size));
+}
+
+HANDLER(recvfrom, int descriptor, pointer bytes, size_t count, int flags, pointer name, pointer size) {
+  return transfer_one(self, descriptor, bytes, count, READ(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size_at = size));
+}
+
+static int64_t transfer_message(thread *self, int descriptor, bool writes, pointer header_at, int flags) {
+  struct msghdr header;
+  if (!read_memory(self, header_at, &header, sizeof header)) return -EFAULT;
+  if (header.msg_iovlen > UIO_MAXIOV) return -EMSGSIZE;
+  transfer transfer = {
+    .writes = writes, .offset = -1, .is_message = true, .flags = flags, .name = (pointer)header.msg_name,
+    .name_size = header.msg_namelen, .name_size_at = header_at + offsetof(struct msghdr, msg_namelen), .header = header_at,
+    .control = (pointer)header.msg_control, .control_size = header.msg_controllen,
+  };
+  return transfer_several(self, descriptor, (pointer)header.msg_iov, header.msg_iovlen, transfer);
+}
+
+HANDLER(sendmsg, int descriptor, pointer header, int flags) { return transfer_message(self, descriptor, true, header, flags); }
+HANDLER(recvmsg, int descriptor, pointer header, int flags) { return transfer_message(self, descriptor, false, header, flags); }
+
+/// The call waits for the first message only.
+static int64_t transfer_messages(thread *self, int descriptor, bool writes, pointer headers, unsigned count, int flags) {
+  unsigned done = 0;
+  for (pointer at = headers; done < MIN(count, UIO_MAXIOV); done++, at += sizeof(struct mmsghdr)) {
+    int64_t result = transfer_message(self, descriptor, writes, at, flags | (done ? MSG_DONTWAIT : 0));
+    if (result < 0 && !done) return result;
+    if (result == -EAGAIN && !writes && !(flags & (MSG_WAITFORONE | MSG_DONTWAIT))) {
+      note_approximation(self, "recvmmsg waits for its first message only.");
+    }
+    if (result < 0) break;
+    write_memory(self, at + offsetof(struct mmsghdr, msg_len), &result, sizeof(unsigned));
+    // No later attempt may pause the thread, or go on where this one has ended.
+    self->call.has_napped = true;
+    self->call.progress = 0;
+  }
+  return done;
+}
+
+HANDLER(sendmmsg, int descriptor, pointer headers, unsigned count, int flags) { return transfer_messages(self, descriptor, true, headers, count, flags); }
+HANDLER(recvmmsg, int descriptor, pointer headers, unsigned count, int flags) { return transfer_messages(self, descriptor, false, headers, count, flags); }
+#endif

@@ -1,0 +1,265 @@
+// Instructions that tell time, chance or the number of the processor.
+//
+// The kernel makes `rdtsc` trap, and `cpuid` on processors that can do so. Nothing makes `rdrand`, `rdseed` and `rdpid` trap. The
+// host therefore finds them in each file whose code is mapped, and replaces their opcode in memory by an invalid one. The same
+// bytes also occur within other instructions and in data. They count only if the host reaches them by decoding from the beginning
+// of a function, which it finds in the file's table for unwinding (`.eh_frame_hdr`, Linux Standard Base, section 10.6).
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <cpuid.h>
+#include <elf.h>
+#include <pthread.h>
+#include <sys/mman.h>
+
+/// The three instructions are 0F C7 and a byte from F0 on. The host replaces C7.
+#define OPCODE 0xC7
+#define INVALID_OPCODE 0x0A
+
+/// Where a file has that byte, and at which address it wants to have it.
+typedef struct {
+  uint64_t offset, address;
+} site;
+
+typedef struct scanned_file {
+  struct stat status;
+  uint64_t entry;
+  buffer sites;
+  /// Whether there seem to be such instructions outside of the functions that the table has.
+  bool has_others;
+  struct scanned_file *next;
+} scanned_file;
+
+// MARK: Finding them
+
+typedef struct {
+  const unsigned char *bytes;
+  size_t size;
+  const Elf64_Phdr *segments;
+  size_t segment_count;
+} elf_file;
+
+/// Returns a null pointer unless the file has `size` bytes for this address.
+static const unsigned char *bytes_at(const elf_file *file, uint64_t address, size_t size) {
+  for (const Elf64_Phdr *each = file->segments; each < file->segments + file->segment_count; each++) {
+    uint64_t within = address - each->p_vaddr;
+    if (each->p_type != PT_LOAD || within > each->p_filesz || size > each->p_filesz - within) continue;
+    if (each->p_offset <= file->size && each->p_filesz <= file->size - each->p_offset) return file->bytes + each->p_offset + within;
+  }
+  return NULL;
+}
+
+static int32_t number_at(const elf_file *file, uint64_t address) {
+  int32_t number = 0;
+  const unsigned char *bytes = bytes_at(file, address, sizeof number);
+  if (bytes) memcpy(&number, bytes, sizeof number);
+  return number;
+}
+
+/// The beginning of the function that has this address; 0 if the table has none.
+static uint64_t function_at(const elf_file *file, uint64_t address) {
+  uint64_t table = 0;
+  for (size_t place = 0; place < file->segment_count; place++) {
+    if (file->segments[place].p_type == PT_GNU_EH_FRAME) table = file->segments[place].p_vaddr;
+  }
+  // The version, and the encodings that all linkers use: each entry has two offsets of 4 bytes from the table.
+  if (!table || number_at(file, table) != 0x3B031B01) return 0;
+  int64_t low = 0, high = number_at(file, table + 8);
+  while (high - low > 1) {
+    int64_t middle = (low + high) / 2;
+    *(table + number_at(file, table + 12 + 8 * middle) <= address ? &low : &high) = middle;
+  }
+  uint64_t start = table + number_at(file, table + 12 + 8 * low), description = table + number_at(file, table + 16 + 8 * low);
+  bool is_same = description + 8 + number_at(file, description + 8) == start;
+  return is_same && address - start < (uint32_t)number_at(file, description + 12) ? start : 0;
+}
+
+static size_t prefix_length(const unsigned char *code, size_t room) {
+  size_t length = 0;
+  while (length < room && (code[length] == 0x66 || code[length] == 0xF3 || (code[length] & 0xF0) == 0x40)) length++;
+  return length;
+}
+
+/// Whether the three bytes at `address` end an instruction of the function, and only prefixes come before them.
+static bool is_instruction(const elf_file *file, uint64_t function, uint64_t address) {
+  size_t size = address + 3 - function;
+  const unsigned char *code = bytes_at(file, function, size);
+  for (size_t at = 0, length; code && (length = instruction_length(code + at, size - at)); at += length) {
+    if (at + length == size) return prefix_length(code + at, length) + 3 == length;
+  }
+  return false;
+}
+
+/// Code that has taken a random number looks at the carry flag, which says whether it got one.
+static bool tests_carry(const unsigned char *code) { return (code[0] & 0xFE) == 0x72 || (code[0] == 0x0F && (code[1] & 0xEE) == 0x82); }
+
+static void scan_segment(const elf_file *file, const Elf64_Phdr *segment, scanned_file *found) {
+  const unsigned char *start = bytes_at(file, segment->p_vaddr, segment->p_filesz);
+  if (!start || segment->p_filesz < 6) return;
+  const unsigned char *end = start + segment->p_filesz - 3;
+  for (const unsigned char *at = start + 1; (at = memchr(at, OPCODE, end - at)); at++) {
+    if (at[-1] != 0x0F || at[1] < 0xF0) continue;
+    site each = {segment->p_offset + (at - start), segment->p_vaddr + (at - start)};
+    uint64_t function = function_at(file, each.address - 1);
+    if (!function) {
+      found->has_others |= tests_carry(at + 2);
+    } else if (is_instruction(file, function, each.address - 1)) {
+      append(&found->sites, &each, sizeof each);
+    }
+  }
+}
+
+static void scan(int descriptor, scanned_file *found) {
+  size_t size = found->status.st_size;
+  const Elf64_Ehdr *header = size < sizeof *header ? MAP_FAILED : mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
+  if (header == MAP_FAILED) return;
+  bool is_valid = !memcmp(header->e_ident, ELFMAG, SELFMAG) && header->e_machine == EM_X86_64 && header->e_phoff % 8 == 0
+    && header->e_phoff < size && header->e_phnum * sizeof(Elf64_Phdr) <= size - header->e_phoff;
+  if (is_valid) {
+    elf_file file = {(const void *)header, size, (const void *)((const char *)header + header->e_phoff), header->e_phnum};
+    found->entry = header->e_entry;
+    for (const Elf64_Phdr *each = file.segments; each < file.segments + file.segment_count; each++) {
+      if (each->p_type == PT_LOAD && each->p_flags & PF_X) scan_segment(&file, each, found);
+    }
+  }
+  munmap((void *)header, size);
+}
+
+/// Each file is scanned once for all machines.
+static const scanned_file *find_sites(int descriptor, const struct stat *status) {
+  static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+  static scanned_file *known;
+  pthread_mutex_lock(&lock);
+  scanned_file *found = known;
+  for (; found; found = found->next) {
+    const struct stat *old = &found->status;
+    bool is_same = old->st_ino == status->st_ino && old->st_dev == status->st_dev && old->st_size == status->st_size;
+    if (is_same && !memcmp(&old->st_ctim, &status->st_ctim, sizeof old->st_ctim)) break;
+  }
+  if (!found) {
+    found = allocate(sizeof *found);
+    *found = (scanned_file){.status = *status, .next = known};
+    scan(descriptor, found);
+    known = found;
+  }
+  pthread_mutex_unlock(&lock);
+  return found;
+}
+
+// MARK: Replacing them
+
+static const scanned_file *find_and_name_sites(const thread *self, int descriptor, const struct stat *status) {
+  const scanned_file *found = find_sites(descriptor, status);
+  char path[PATH_MAX];
+  if (found->has_others) {
+    note_approximation(self, "%.200s may execute rdrand or rdseed, whose numbers would not follow the seed.", path_of(descriptor, path));
+  }
+  return found;
+}
+
+void note_generated_code(const thread *self) {
+  note_approximation(self, "In code that a program generates, rdrand and rdseed would not follow the seed.");
+}
+
+HANDLER(mprotect) {
+  note_generated_code(self);
+  return NATIVE;
+}
+
+bool has_random_instructions(const thread *self, const open_file *file) {
+  return S_ISREG(file->status.st_mode) && find_and_name_sites(self, file->copy, &file->status)->sites.count;
+}
+
+void patch_mapping(thread *self, const open_file *file, pointer start, uint64_t offset, size_t size) {
+  buffer sites = find_sites(file->copy, &file->status)->sites;
+  for (size_t place = 0; place < ELEMENT_COUNT(site, sites); place++) {
+    uint64_t within = ELEMENTS(site, sites)[place].offset - offset;
+    if (within < size && !patch_memory(self, start + within, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) vt_fail("replacing rdrand");
+  }
+}
+
+void patch_executable(thread *self, pointer entry) {
+  char path[32];
+  struct stat status;
+  snprintf(path, sizeof path, "/proc/%d/exe", self->tid);
+  SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
+  if (file < 0 || fstat(file, &status)) return;
+  const scanned_file *found = find_and_name_sites(self, file, &status);
+  for (size_t place = 0; place < ELEMENT_COUNT(site, found->sites); place++) {
+    pointer address = ELEMENTS(site, found->sites)[place].address + entry - found->entry;
+    if (!patch_memory(self, address, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) vt_fail("replacing rdrand");
+  }
+}
+
+// MARK: Carrying them out
+
+/// The answer of `cpuid` without random numbers from the processor, and without its number.
+static void describe_processor(struct user_regs_struct *registers) {
+  unsigned leaf = (unsigned)registers->rax, part = (unsigned)registers->rcx, a, b, c, d;
+  __cpuid_count(leaf, part, a, b, c, d);
+  if (leaf == 1) {
+    c &= ~(1u << 30);  // rdrand
+    b &= 0xFFFFFF;     // the processor's number
+  } else if (leaf == 7 && part == 0) {
+    b &= ~(1u << 18);  // rdseed
+  } else if (leaf == 11 || leaf == 31) {
+    d = 0;  // the processor's number
+  }
+  registers->rax = a;
+  registers->rbx = b;
+  registers->rcx = c;
+  registers->rdx = d;
+}
+
+/// Returns false if the code is no instruction that the host has replaced.
+static bool emulate_replaced(thread *self, const unsigned char code[8], struct user_regs_struct *registers) {
+  size_t length = prefix_length(code, 4);
+  if (code[length] != 0x0F || code[length + 1] != INVALID_OPCODE || code[length + 2] < 0xF0) return false;
+  unsigned long long *all[] = {
+    &registers->rax, &registers->rcx, &registers->rdx, &registers->rbx, &registers->rsp, &registers->rbp, &registers->rsi,
+    &registers->rdi, &registers->r8,  &registers->r9,  &registers->r10, &registers->r11, &registers->r12, &registers->r13,
+    &registers->r14, &registers->r15};
+  int rex = length && (code[length - 1] & 0xF0) == 0x40 ? code[length - 1] : 0;
+  unsigned long long *target = all[(rex & 1) << 3 | (code[length + 2] & 7)];
+  registers->rip += length + 3;
+  if (memchr(code, 0xF3, length)) {
+    // rdpid
+    *target = 0;
+    return true;
+  }
+  uint64_t random = next_random(self->process->program);
+  *target = rex & 8 ? random : memchr(code, 0x66, length) ? (*target & ~0xFFFFull) | (uint16_t)random : (uint32_t)random;
+  const uint64_t carry = 1, arithmetic_flags = 0x8D5;
+  registers->eflags = (registers->eflags & ~arithmetic_flags) | carry;
+  note_approximation(self, "The instructions rdrand and rdseed give numbers that follow the seed.");
+  return true;
+}
+
+bool emulate_instruction(thread *self, int signal, bool *reads_time) {
+  if (signal != SIGSEGV && signal != SIGILL) return false;
+  struct user_regs_struct registers;
+  unsigned char code[8] = {0};
+  trace(PTRACE_GETREGS, self->tid, 0, &registers);
+  // The instruction may be at the end of its mapping.
+  for (size_t size = sizeof code; size && !read_memory(self, registers.rip, code, size); size--) {}
+  bool is_rdtscp = !memcmp(code, "\x0F\x01\xF9", 3);
+  if (signal == SIGILL) {
+    if (!emulate_replaced(self, code, &registers)) return false;
+  } else if (!memcmp(code, "\x0F\xA2", 2)) {
+    describe_processor(&registers);
+    registers.rip += 2;
+  } else if (!memcmp(code, "\x0F\x31", 2) || is_rdtscp) {
+    // Two readings are never equal.
+    uint64_t reading = read_clock(self, CLOCK_MONOTONIC) + self->process->program->timestamps++;
+    registers.rip += is_rdtscp ? 3 : 2;
+    registers.rax = (uint32_t)reading;
+    registers.rdx = reading >> 32;
+    if (is_rdtscp) registers.rcx = 0;
+    *reads_time = true;
+  } else {
+    return false;
+  }
+  trace(PTRACE_SETREGS, self->tid, 0, &registers);
+  return true;
+}
+#endif

@@ -1,0 +1,148 @@
+// The namespaces of an isolated machine. Its root is a new file system in memory, which disappears with the machine, and
+// in which real folders are mounted read-only.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/un.h>
+
+/// The real user and group of the programs if the host is root.
+#define NOBODY 65534
+
+static bool write_file(const char *path, const char *text) {
+  int file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+  if (file < 0) return false;
+  bool is_written = write(file, text, strlen(text)) == (ssize_t)strlen(text);
+  close(file);
+  return is_written;
+}
+
+// MARK: In the init process
+// Only system calls are allowed here. The wrappers of the C library that change the user would wait for threads that
+// this copy of the host does not have.
+
+/// Chooses whose rights apply to files. This has no effect unless the host is root, because root is not mapped otherwise.
+static void access_files_as(int user) {
+  syscall(SYS_setfsuid, user);
+  syscall(SYS_setfsgid, user);
+}
+
+static bool mount_read_only(const char *source, const char *target) {
+  struct stat status;
+  // The way to the source may lead through folders that only the host's user can enter.
+  access_files_as(0);
+  bool exists = !stat(source, &status);
+  access_files_as(USER);
+  if (!exists || (S_ISDIR(status.st_mode) ? mkdir(target, 0755) : !write_file(target, ""))) return false;
+  access_files_as(0);
+  bool is_mounted = !mount(source, target, NULL, MS_BIND | MS_REC, NULL);
+  access_files_as(USER);
+  // A `struct mount_attr` with MOUNT_ATTR_RDONLY and MOUNT_ATTR_NODEV, and AT_RECURSIVE. Older C libraries declare neither.
+  const uint64_t no_devices = strncmp(target, "dev/", 4) ? 4 : 0, attributes[4] = {1 | no_devices}, recursive = 0x8000;
+  return is_mounted && !syscall(SYS_mount_setattr, AT_FDCWD, target, recursive, attributes, sizeof attributes);
+}
+
+static bool add_entry(const vt_entry *entry) {
+  switch (entry->kind) {
+  case VT_FOLDER: return !mkdir(entry->path, 0755);
+  case VT_LINK: return !symlink(entry->content, entry->path);
+  case VT_MOUNT: return mount_read_only(entry->content, entry->path);
+  case VT_FILE: return write_file(entry->path, entry->content);
+  case VT_TEMPORARY: return !mkdir(entry->path, 0755) && !mount("tmpfs", entry->path, "tmpfs", 0, "size=4g,mode=755");
+  }
+}
+
+static const char *make_root(const vt_settings *settings) {
+  // The new root needs some folder to be mounted on. No entry comes from this one.
+  if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) || mount("tmpfs", "/sys", "tmpfs", 0, "size=4g,mode=755")
+      || chdir("/sys")) {
+    return "mounts in user namespaces";
+  }
+  for (size_t place = 0; place < settings->entry_count; place++) {
+    if (!add_entry(&settings->entries[place])) return settings->entries[place].path;
+  }
+  if (chmod(settings->folder + 1, 0700)) return "protecting the working folder";
+  // Programs name their threads by writing there. It has to be read-only if the real one is.
+  const int flags = MS_NOSUID | MS_NODEV | MS_NOEXEC;
+  if (mkdir("proc", 0755) || (mount("proc", "proc", "proc", flags, NULL) && mount("proc", "proc", "proc", flags | MS_RDONLY, NULL))) {
+    return "mounting /proc";
+  }
+  // Programs cannot have pseudo-terminals if this fails.
+  mount("devpts", "dev/pts", "devpts", MS_NOSUID | MS_NOEXEC, "newinstance,ptmxmode=0666,mode=0620");
+  return mount(".", "/", NULL, MS_MOVE, NULL) || chroot(".") ? "chroot" : NULL;
+}
+
+static bool become_user(void) {
+  // This fails unless the host is root. Any other user keeps their own groups.
+  syscall(SYS_setgroups, 0, NULL);
+  // The init process keeps its capabilities, so that programs, which have none, cannot trace it.
+  prctl(PR_SET_KEEPCAPS, 1);
+  if (syscall(SYS_setresgid, USER, USER, USER) || syscall(SYS_setresuid, USER, USER, USER)) return false;
+  prctl(PR_SET_KEEPCAPS, 0);
+  return true;
+}
+
+const char *isolate(const vt_settings *settings) {
+  if (sethostname(settings->name, strlen(settings->name)) || setdomainname("(none)", 6)) return "user namespaces";
+  // The host takes this descriptor.
+  dup2(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), 0);
+  struct sockaddr_un address = LISTENER;
+  if (bind(0, (struct sockaddr *)&address, sizeof address) || listen(0, 8)) return "network namespaces";
+  access_files_as(USER);
+  const char *step = make_root(settings);
+  return step ? step : become_user() ? NULL : "changing the user";
+}
+
+// MARK: In the host
+
+static bool write_map(pid_t init, const char *name, const char *text) {
+  char path[48];
+  snprintf(path, sizeof path, "/proc/%d/%s", init, name);
+  return write_file(path, text);
+}
+
+bool map_users(pid_t init) {
+  char users[48], groups[48];
+  // Root stays mapped for the init process, which mounts folders. This fails if the host is only the root of a namespace
+  // with a single user. It is then an ordinary user of the real machine already.
+  snprintf(users, sizeof users, "0 0 1\n%d %d 1", USER, NOBODY);
+  if (!geteuid() && write_map(init, "uid_map", users)) return write_map(init, "gid_map", users);
+  snprintf(users, sizeof users, "%d %u 1", USER, geteuid());
+  snprintf(groups, sizeof groups, "%d %u 1", USER, getegid());
+  return write_map(init, "setgroups", "deny") && write_map(init, "uid_map", users) && write_map(init, "gid_map", groups);
+}
+
+// MARK: Real sockets and pipes
+// A read-only mount does not keep a program from talking to a real process through a socket file or a named pipe.
+
+bool is_own_device(const vt_machine *machine, dev_t device) {
+  for (size_t place = 0; place < VT_MOST_TEMPORARY; place++) {
+    if (device == machine->temporary_devices[place]) return true;
+  }
+  return device == machine->disk_device;
+}
+
+bool is_real_pipe(const vt_machine *machine, const struct stat *status) {
+  dev_t device = status->st_dev;
+  return machine->network && S_ISFIFO(status->st_mode) && device != machine->pipe_device && !is_own_device(machine, device);
+}
+
+int64_t check_destination(const thread *self, pointer name, socklen_t size) {
+  // The path may lack its last zero.
+  struct {
+    struct sockaddr_un named;
+    char end;
+  } to = {0};
+  const struct sockaddr_un listener = LISTENER;
+  if (!name || !size || !self->machine->network) return 0;
+  // The kernel can read pages that the host cannot.
+  if (!read_memory(self, name, &to.named, MIN(size, sizeof to.named))) return -EFAULT;
+  if (to.named.sun_family != AF_UNIX) return 0;
+  // Other abstract addresses belong to the machine's network namespace.
+  if (!to.named.sun_path[0]) return memcmp(&to.named, &listener, sizeof listener) ? 0 : -ECONNREFUSED;
+  struct stat status;
+  SCOPED_DESCRIPTOR file = find_file(self, AT_FDCWD, (char *)&to + offsetof(struct sockaddr_un, sun_path), true, &status);
+  return file < 0 ? file : is_own_device(self->machine, status.st_dev) ? 0 : -EACCES;
+}
+#endif

@@ -1,0 +1,205 @@
+// Runs the threads of a machine, one at a time, until all of them wait.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <pthread.h>
+
+/// Turns at one moment after which time goes on, because threads that only wake each other would never end.
+#define MOST_TURNS 20000
+
+// MARK: Waiting
+
+void make_ready(thread *self) {
+  self->waits = READY;
+  self->due = NEVER;
+  self->order = ++self->machine->turns;
+}
+
+void block(thread *self, wait_kind kind, int64_t due) {
+  self->waits = kind;
+  self->due = due;
+  self->order = ++self->machine->turns;
+  self->seen_changes = self->machine->changes;
+  self->busy_stops = 0;
+  self->machine->looks = 0;
+}
+
+int64_t deadline(thread *self, int64_t duration) {
+  if (!self->call.deadline) self->call.deadline = duration > 0 ? moment_after(self->machine, duration) : AT_ONCE;
+  return self->call.deadline;
+}
+
+int64_t deadline_at(thread *self, int clock, int64_t reading) {
+  if (reading == NEVER) return NEVER;
+  self->call.follows_wall = is_wall_clock(clock);
+  return deadline(self, reading - read_clock(self, clock));
+}
+
+bool looks_too_often(thread *self, int weight) {
+  vt_program *program = self->process->program;
+  if (self->call.has_napped || self->call.has_waited) return false;
+  self->machine->looks += weight;
+  if (self->machine->looks <= program->most_looks) return false;
+  // The program is likely to go on like this until it gets other input.
+  program->most_looks = 100;
+  self->call.has_napped = true;
+  use_processor(self, MILLISECOND);
+  block(self, NAP, self->machine->monotonic + MILLISECOND);
+  return true;
+}
+
+int64_t wait_for(thread *self, wait_kind kind, int64_t due, int64_t at_timeout, int64_t at_signal) {
+  // Event loops try their sockets many times between two waits.
+  if (due <= self->machine->monotonic) return looks_too_often(self, kind == SOCKET ? 2 : kind == FILES ? 50 : 10) ? WAITS : at_timeout;
+  if (self->call.is_interrupted) return at_signal;
+  self->call.has_waited = true;
+  block(self, kind, due);
+  return WAITS;
+}
+
+// MARK: The next thread
+
+static bool can_run(const thread *self) { return self->waits == READY && !self->process->is_stopped; }
+
+static thread *next_ready_thread(vt_machine *machine) {
+  thread *first = NULL;
+  size_t count = 0;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *each = machine->threads[place];
+    if (!can_run(each)) continue;
+    count++;
+    if (!first || each->order < first->order) first = each;
+  }
+  if (count < 2 || !first->process->program->shuffles_threads) return first;
+  vt_program *program = first->process->program;
+  program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
+  size_t chosen = (program->shuffle >> 33) % count;
+  for (size_t place = 0;; place++) {
+    if (can_run(machine->threads[place]) && chosen-- == 0) return machine->threads[place];
+  }
+}
+
+static bool end_killed_process(vt_machine *machine) {
+  for (process *process = machine->processes; process; process = process->next) {
+    if (!process->is_killed) continue;
+    kill(process->pid, SIGKILL);
+    end_process(machine, process, 0, SIGKILL);
+    return true;
+  }
+  return false;
+}
+
+/// Ends the wait that was due first. Returns false if none is due.
+static bool end_due_wait(vt_machine *machine) {
+  thread *first = NULL;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *each = machine->threads[place];
+    if (each->due > machine->monotonic) continue;
+    if (!first || each->due < first->due || (each->due == first->due && each->order < first->order)) first = each;
+  }
+  if (first) make_ready(first);
+  return first;
+}
+
+static bool waits_for_past_change(thread *self) {
+  return (self->waits == CHANGE || self->waits == SPIN) && self->seen_changes != self->machine->changes;
+}
+
+static bool waits_for_ready_file(thread *self) { return self->waits == FILES && has_ready_file(self); }
+
+/// Wakes the thread that has waited longest of those that pass a test. Returns false if there is none.
+static bool wake_first(vt_machine *machine, bool (*passes)(thread *)) {
+  thread *first = NULL;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *each = machine->threads[place];
+    if ((!first || each->order < first->order) && passes(each)) first = each;
+  }
+  if (first) make_ready(first);
+  return first;
+}
+
+static int64_t next_moment(const vt_machine *machine) {
+  int64_t next = next_timer(machine);
+  for (size_t place = 0; place < machine->thread_count; place++) next = MIN(next, machine->threads[place]->due);
+  return next;
+}
+
+static void set_clocks(vt_machine *machine, int64_t monotonic, int64_t wall) {
+  int64_t elapsed = monotonic - machine->monotonic, jump = machine->first_wall ? wall - machine->wall - elapsed : 0;
+  for (process *process = machine->processes; process; process = process->next) process->is_clock_shown = false;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *each = machine->threads[place];
+    if (each->waits == SPIN) use_processor(each, elapsed);
+    if (!jump || !each->call.follows_wall || each->due != each->call.deadline || each->due == NEVER) continue;
+    each->due = each->call.deadline = MAX(each->due - jump, 1);
+  }
+  if (jump) shift_timers(machine, jump);
+  machine->monotonic = monotonic;
+  machine->wall = wall;
+  if (machine->booted == NEVER) machine->booted = monotonic - BOOT_TIME;
+  machine->wall_lead = MAX(machine->wall_lead - elapsed, 0);
+  if (!machine->first_wall) machine->first_wall = wall;
+  if (!machine->launch_wall) machine->launch_wall = wall;
+}
+
+vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
+  set_clocks(machine, monotonic, wall);
+  machine->looks = 0;
+  machine->state = (vt_state){.doubt = machine->state.doubt};
+  int turns = 0;
+  while (turns < MOST_TURNS && !are_runs_abandoned) {
+    if (end_killed_process(machine)) continue;
+    for (vt_program *program = machine->programs; program; program = program->next) pass_input(program);
+    thread *next = next_ready_thread(machine);
+    if (next && uses_too_much_memory(machine)) {
+      end_program(machine, next->process->program, VT_TOO_MUCH_MEMORY, 0);
+    } else if (next) {
+      turns++;
+      run_thread(prefer_first_thread(next));
+    } else if (
+      !fire_timer(machine) && !deliver_signal(machine) && !end_due_wait(machine) && !wake_first(machine, waits_for_ready_file)
+      && !wake_first(machine, waits_for_past_change)
+    ) {
+      break;
+    }
+  }
+  close_sockets(machine);
+  note_wall_readings(machine);
+  machine->state.next = turns < MOST_TURNS ? next_moment(machine) : monotonic + SECOND / 100000;
+  if (are_runs_abandoned) machine->state.next = NEVER;
+  return machine->state;
+}
+
+// MARK: Standard input and output
+
+void vt_write(vt_program *program, const char *bytes, size_t count) {
+  if (!program->first || !program->streams[0].inode) return;
+  program->most_looks = MOST_LOOKS;
+  append(&program->streams[0].pending, bytes, count);
+}
+
+size_t vt_read(vt_program *program, int stream, const char **bytes) {
+  buffer *pending = &program->streams[stream].pending;
+  size_t count = pending->count;
+  *bytes = pending->bytes;
+  pending->count = 0;
+  return count;
+}
+
+int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) {
+  // The signal would end this process, and ignoring it would change how this process treats its own output.
+  sigset_t pipe, before;
+  sigemptyset(&pipe);
+  sigaddset(&pipe, SIGPIPE);
+  pthread_sigmask(SIG_BLOCK, &pipe, &before);
+  ssize_t written = write(descriptor, bytes, count);
+  if (written < 0 && errno == EPIPE) {
+    const struct timespec now = {0, 0};
+    sigtimedwait(&pipe, NULL, &now);
+    errno = EPIPE;
+  }
+  pthread_sigmask(SIG_SETMASK, &before, NULL);
+  return written;
+}
+
+#endif

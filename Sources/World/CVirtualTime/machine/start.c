@@ -1,0 +1,384 @@
+// Creates machines and starts programs. Each machine has an init process, a copy of the host that does nothing but start
+// programs and wait for orphans. Programs inherit its namespaces, limits and seccomp filter.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sched.h>
+#include <search.h>
+#include <sys/epoll.h>
+#include <sys/mman.h>
+#include <sys/msg.h>
+#include <sys/personality.h>
+#include <sys/prctl.h>
+#include <sys/sem.h>
+#include <sys/shm.h>
+
+/// What the host and the init process tell each other.
+struct launch {
+  const char *failed_step;
+  bool has_random_addresses;
+  /// Set by the host once it has mapped the users of the new namespace.
+  _Atomic bool has_users;
+  enum { START_PROGRAM, REAP_ORPHANS, REMOVE_SYSTEM_V_OBJECTS, MEASURE_SEGMENTS } task;
+  struct shm_info segments;
+  /// The next program. Its pointers point into the two arrays.
+  vt_command command;
+  char *pointers[4096];
+  char texts[1 << 18];
+};
+
+/// A new program has the host's ends of its three pipes from this descriptor on, until it is loaded.
+#define HOST_ENDS 20
+
+// MARK: In the init process
+// Only system calls are allowed here: this is a copy of a process that may have other threads, and their locks.
+
+static _Noreturn void load(const vt_command *command) {
+  setsid();
+  for (int stream = 0; stream < 3; stream++) {
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC)) _exit(errno);
+    dup3(ends[stream == 0], HOST_ENDS + stream, O_CLOEXEC);
+    dup2(ends[stream != 0], stream);
+  }
+  if (command->merges_output) dup2(1, 2);
+  execve(command->arguments[0], command->arguments, command->environment);
+  _exit(errno);
+}
+
+static void require(bool succeeded, struct launch *launch, const char *step) {
+  if (succeeded) return;
+  launch->failed_step = step;
+  _exit(errno ? errno : EINVAL);
+}
+
+static void remove_system_v_objects(void) {
+  // Each of the three has a call that returns the highest index in use, and one that returns the object at an index.
+  char room[512];
+  for (long index = syscall(SYS_shmctl, 0, IPC_INFO, room); index >= 0; index--) {
+    syscall(SYS_shmctl, syscall(SYS_shmctl, index, SHM_STAT_ANY, room), IPC_RMID, NULL);
+  }
+  for (long index = syscall(SYS_msgctl, 0, IPC_INFO, room); index >= 0; index--) {
+    syscall(SYS_msgctl, syscall(SYS_msgctl, index, MSG_STAT_ANY, room), IPC_RMID, NULL);
+  }
+  for (long index = syscall(SYS_semctl, 0, 0, IPC_INFO, room); index >= 0; index--) {
+    syscall(SYS_semctl, syscall(SYS_semctl, index, 0, SEM_STAT_ANY, room), 0, IPC_RMID, NULL);
+  }
+}
+
+static void do_task(struct launch *launch) {
+  switch (launch->task) {
+  case START_PROGRAM:
+    if (!vfork()) load(&launch->command);
+    break;
+  case REAP_ORPHANS:
+    while (syscall(SYS_wait4, -1, NULL, WNOHANG | __WALL, NULL) > 0) {}
+    break;
+  case REMOVE_SYSTEM_V_OBJECTS: remove_system_v_objects(); break;
+  case MEASURE_SEGMENTS: syscall(SYS_shmctl, 0, SHM_INFO, &launch->segments);
+  }
+}
+
+static _Noreturn void be_init(const vt_settings *settings, struct launch *launch) {
+  // The descriptors were shared and not copied. A copy would keep the sockets of other machines open for a moment.
+  const unsigned unshare = 2;
+  require(!syscall(SYS_close_range, 0, ~0u, unshare), launch, "close_range");
+  for (int number = 1; number < 65; number++) syscall(SYS_rt_sigaction, number, (uint64_t[4]){0}, NULL, 8);
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, NULL);
+  // An interrupt from the terminal is for the host alone.
+  setsid();
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  for (int stream = 0; stream < 3; stream++) open("/dev/null", O_RDWR);
+  umask(022);
+  prctl(PR_SET_NAME, "init");
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  syscall(SYS_sched_setscheduler, 0, SCHED_OTHER, &(struct sched_param){0});
+  for (int resource = 0; resource < RLIM_NLIMITS; resource++) apply_limit(0, resource, initial_limits[resource]);
+  while (!launch->has_users) syscall(SYS_nanosleep, &(struct timespec){.tv_nsec = 20000}, NULL);
+  const char *step = settings->network ? isolate(settings) : NULL;
+  require(!step, launch, step);
+  // A change of the user resets both.
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  prctl(PR_SET_DUMPABLE, 1);
+  require(!chdir(settings->folder), launch, "entering the working folder");
+  // Some containers refuse this.
+  launch->has_random_addresses = personality(ADDR_NO_RANDOMIZE) < 0;
+  prctl(PR_SET_TSC, PR_TSC_SIGSEGV);
+  require(!ptrace(PTRACE_TRACEME, 0, 0, 0), launch, "ptrace");
+  struct sock_filter code[MOST_FILTER_LENGTH];
+  struct sock_fprog filter = {make_filter(code, settings->network, settings->logs_calls), code};
+  prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+  require(!prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), launch, "seccomp");
+  while (true) {
+    __asm__ volatile("int3" ::: "memory");
+    do_task(launch);
+  }
+}
+
+// MARK: Machines
+
+/// Lets the init process run until it has started a process or done its task. Returns the event, which is 0 in the latter case.
+static int continue_init(const vt_machine *machine) {
+  while (true) {
+    trace(PTRACE_CONT, machine->init, 0, 0);
+    int status = next_stop(machine->init);
+    if (!WIFSTOPPED(status) || status >> 16 == PTRACE_EVENT_EXIT) {
+      errno = ESRCH;
+      vt_fail("the init process of a node");
+    }
+    if (WSTOPSIG(status) != SIGTRAP || status >> 16 == PTRACE_EVENT_SECCOMP) continue;
+    // Programs can send it signals too.
+    siginfo_t signal = {0};
+    trace(PTRACE_GETSIGINFO, machine->init, 0, &signal);
+    if (signal.si_code > 0) return status >> 16;
+  }
+}
+
+void reap_orphans(vt_machine *machine) {
+  machine->launch->task = REAP_ORPHANS;
+  continue_init(machine);
+}
+
+size_t measure_segments(vt_machine *machine) {
+  machine->launch->task = MEASURE_SEGMENTS;
+  continue_init(machine);
+  return machine->launch->segments.shm_rss * PAGE_SIZE;
+}
+
+void vt_reboot(vt_machine *machine) {
+  if (!machine->network) return;
+  machine->boots++;
+  machine->booted = NEVER;
+  machine->launch->task = REMOVE_SYSTEM_V_OBJECTS;
+  continue_init(machine);
+  reset_addresses(machine);
+}
+
+static dev_t device_of(const vt_machine *machine, const char *folder) {
+  struct stat status;
+  return fstatat(machine->root, folder, &status, 0) ? 0 : status.st_dev;
+}
+
+static void find_devices(vt_machine *machine, const vt_settings *settings) {
+  machine->disk_device = device_of(machine, ".");
+  machine->proc_device = device_of(machine, "proc");
+  machine->terminal_device = device_of(machine, "dev/pts/ptmx");
+  for (size_t place = 0, found = 0; place < settings->entry_count && found < VT_MOST_TEMPORARY; place++) {
+    const vt_entry *entry = &settings->entries[place];
+    if (entry->kind == VT_TEMPORARY) machine->temporary_devices[found++] = device_of(machine, entry->path);
+  }
+  int ends[2];
+  struct stat status;
+  if (pipe2(ends, O_CLOEXEC) || fstat(ends[0], &status)) vt_fail("creating a pipe");
+  machine->pipe_device = status.st_dev;
+  if (fstat(machine->listener, &status)) vt_fail("fstat");
+  machine->socket_device = status.st_dev;
+  close(ends[0]);
+  close(ends[1]);
+}
+
+/// Opens the root of the init process, and takes what `isolate` has left in its descriptor 0.
+static bool connect_to_init(vt_machine *machine) {
+  char path[32];
+  snprintf(path, sizeof path, "/proc/%d/root", machine->init);
+  machine->root = open(path, O_PATH | O_CLOEXEC);
+  SCOPED_DESCRIPTOR pidfd = (int)syscall(SYS_pidfd_open, machine->init, 0);
+  if (pidfd >= 0) machine->listener = (int)syscall(SYS_pidfd_getfd, pidfd, 0, 0);
+  return machine->root >= 0 && machine->listener >= 0;
+}
+
+static void prepare_host(void) {
+  // The host has a descriptor for each socket and process of each machine.
+  struct rlimit files;
+  getrlimit(RLIMIT_NOFILE, &files);
+  if (files.rlim_cur < 65536) files.rlim_cur = files.rlim_max < 65536 ? files.rlim_max : 65536;
+  setrlimit(RLIMIT_NOFILE, &files);
+  // Otherwise each stop of a thread sends SIGCHLD to the host, which takes a fifth of the time of a run.
+  struct sigaction action;
+  sigaction(SIGCHLD, NULL, &action);
+  action.sa_flags |= SA_NOCLDSTOP;
+  sigaction(SIGCHLD, &action, NULL);
+}
+
+vt_machine *vt_create(const vt_settings *settings, const char **step) {
+  prepare_host();
+  vt_machine *machine = allocate(sizeof *machine);
+  *machine = (vt_machine){
+    .patience = settings->patience, .most_threads = settings->most_threads, .most_memory = settings->most_memory,
+    .logs_calls = settings->logs_calls, .network = settings->network, .context = settings->context, .ip = settings->ip,
+    .booted = -FIRST_UPTIME, .root = -1, .listener = -1, .hangups = epoll_create1(EPOLL_CLOEXEC), .scratch = allocate(MOST_BYTES),
+    .launch = mmap(NULL, sizeof(struct launch), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0),
+  };
+  bool has_room = machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->folder, "%s/", settings->folder) > 0;
+  if (!has_room) vt_fail("creating a machine");
+  reset_addresses(machine);
+  start_watching(machine);
+  const long namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
+  pid_t pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD | (settings->network ? namespaces : 0), 0, 0, 0, 0);
+  if (!pid) be_init(settings, machine->launch);
+  if (pid > 0 && settings->network && !map_users(pid)) {
+    int error = errno;
+    kill(pid, SIGKILL);
+    reap(pid);
+    errno = error;
+    pid = -1;
+  }
+  machine->launch->has_users = true;
+  int status = pid < 0 ? 0 : next_stop(pid);
+  if (pid < 0) {
+    *step = settings->network ? "user namespaces" : "another process";
+  } else if (!WIFSTOPPED(status)) {
+    *step = machine->launch->failed_step ? machine->launch->failed_step : "ptrace";
+    errno = WIFEXITED(status) ? WEXITSTATUS(status) : EPERM;
+  } else {
+    machine->init = pid;
+    const long options = PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK
+      | PTRACE_O_TRACEEXEC | PTRACE_O_TRACEEXIT | PTRACE_O_TRACESECCOMP | PTRACE_O_EXITKILL;
+    trace(PTRACE_SETOPTIONS, pid, 0, (void *)options);
+    if (machine->launch->has_random_addresses) machine->state.doubt = VT_RANDOM_ADDRESSES;
+    if (connect_to_init(machine)) {
+      if (machine->network) find_devices(machine, settings);
+      return machine;
+    }
+    *step = "pidfd_getfd";
+  }
+  int error = errno;
+  vt_destroy(machine);
+  errno = error;
+  return NULL;
+}
+
+int vt_pid(const vt_machine *machine) { return machine->init; }
+
+void vt_destroy(vt_machine *machine) {
+  if (machine->init) {
+    kill(machine->init, SIGKILL);
+    reap(machine->init);
+  }
+  release_processor();
+  stop_watching(machine);
+  remove_timers(machine, NULL, false);
+  for (size_t number = 0; number < ELEMENT_COUNT(void *, machine->sockets); number++) {
+    if (find_socket(machine, (int)number)) free_socket(machine, find_socket(machine, (int)number));
+  }
+  close(machine->root);
+  close(machine->listener);
+  close(machine->hangups);
+  munmap(machine->launch, sizeof *machine->launch);
+  forget_listing(machine);
+  tdestroy(machine->inodes, free);
+  tdestroy(machine->listed_names, free);
+  tdestroy(machine->approximations, free);
+  const buffer owned[] = {
+    machine->thread_storage, machine->zombies, machine->names, machine->cookies, machine->addresses, machine->sockets};
+  for (size_t place = 0; place < COUNT(owned); place++) free_buffer(&owned[place]);
+  for (int list = 0; list < VT_LIST_COUNT; list++) free_buffer(&machine->lists[list]);
+  free(machine->scratch);
+  free(machine->folder);
+  free(machine);
+}
+
+// MARK: Programs
+
+/// Copies a command to where the init process can read it. Returns false if it is too long.
+static bool share(struct launch *launch, const vt_command *command) {
+  launch->task = START_PROGRAM;
+  launch->command = *command;
+  char *const **lists[] = {&launch->command.arguments, &launch->command.environment};
+  size_t pointers = 0, length = 0;
+  for (size_t list = 0; list < COUNT(lists); list++) {
+    char *const *text = *lists[list];
+    for (*lists[list] = launch->pointers + pointers; *text; length += strlen(*text++) + 1) {
+      if (pointers + 2 >= COUNT(launch->pointers) || length + strlen(*text) >= sizeof launch->texts) return false;
+      launch->pointers[pointers++] = strcpy(launch->texts + length, *text);
+    }
+    launch->pointers[pointers++] = NULL;
+  }
+  return true;
+}
+
+static void take_streams(const thread *self, bool has_no_input) {
+  vt_program *program = self->process->program;
+  for (int stream = has_no_input; stream < 3; stream++) {
+    open_file pipe = borrow(self, HOST_ENDS + stream);
+    if (pipe.error || fcntl(pipe.copy, F_SETFL, O_NONBLOCK)) vt_fail("taking the output of a program");
+    program->streams[stream].pipe = pipe.copy;
+    program->streams[stream].inode = pipe.inode;
+    if (stream) pipe.inode->output = &program->streams[stream].pending;
+  }
+}
+
+/// Runs a new process until it has loaded its executable file. Returns the `errno` if it cannot.
+static int await_image(thread *self, bool has_no_input) {
+  while (true) {
+    trace(PTRACE_CONT, self->tid, 0, 0);
+    int event = next_stop(self->tid) >> 16;
+    if (event == PTRACE_EVENT_EXEC) return 0;
+    if (event != PTRACE_EVENT_SECCOMP) return ENOEXEC;
+    trace(PTRACE_GETREGS, self->tid, 0, &self->registers);
+    if (self->registers.orig_rax == SYS_exit_group) return (int)self->registers.rdi;
+    if (self->registers.orig_rax == SYS_execve) take_streams(self, has_no_input);
+  }
+}
+
+vt_program *vt_start(vt_machine *machine, const vt_command *command) {
+  if (!share(machine->launch, command)) {
+    errno = E2BIG;
+    return NULL;
+  }
+  errno = EAGAIN;
+  if (continue_init(machine) != PTRACE_EVENT_VFORK) vt_fail("starting a process");
+  unsigned long pid = 0;
+  trace(PTRACE_GETEVENTMSG, machine->init, 0, &pid);
+  next_stop((pid_t)pid);
+  vt_program *program = allocate(sizeof *program);
+  *program = (vt_program){
+    .random = command->seed, .shuffle = command->seed, .shuffles_threads = command->shuffles_threads,
+    .most_looks = MOST_LOOKS, .next = machine->programs,
+  };
+  machine->programs = program;
+  // Above all real numbers, so that the two can be told apart. Nodes have different ones.
+  if (!machine->network && !machine->last_shown_tid) machine->last_shown_tid = 4999999 + (pid_t)(next_random(program) % 1000) * 1000;
+  if (!machine->wall_offset) machine->wall_offset = (int64_t)(1 + next_random(program) % 900000);
+  program->first = add_process(machine, program, (pid_t)pid, NULL);
+  thread *first = add_thread(machine, (pid_t)pid, program->first);
+  machine->launch_wall = 0;
+  int error = await_image(first, command->has_no_input);
+  if (error) {
+    kill((pid_t)pid, SIGKILL);
+    trace(PTRACE_CONT, (pid_t)pid, 0, 0);
+    reap((pid_t)pid);
+  }
+  // The init process has waited until now.
+  continue_init(machine);
+  if (error) {
+    vt_end(machine, program);
+  } else {
+    prepare_image(first);
+  }
+  errno = error;
+  return error ? NULL : program;
+}
+
+vt_status vt_status_of(const vt_program *program) { return program->status; }
+
+void vt_end(vt_machine *machine, vt_program *program) {
+  end_program(machine, program, VT_KILLED, SIGKILL);
+  close_sockets(machine);
+  vt_program **link = &machine->programs;
+  while (*link != program) link = &(*link)->next;
+  *link = program->next;
+  for (int stream = 0; stream < 3; stream++) {
+    free(program->streams[stream].pending.bytes);
+    if (!program->streams[stream].inode) continue;
+    program->streams[stream].inode->output = NULL;
+    close(program->streams[stream].pipe);
+  }
+  free(program->deaths.bytes);
+  free(program);
+}
+#endif

@@ -1,0 +1,171 @@
+// A thread that computes without end, waits in the kernel or takes all memory would hold up the whole simulation. One thread of
+// the host's process looks after all running programs, and stops such threads.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <dirent.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+/// The looks in a second.
+#define TICKS 40
+/// The lowest bit of `watch.turn`.
+#define STOPPED 1
+
+struct watch {
+  const vt_machine *machine;
+  /// An even number for each turn of a thread, and 0 between turns. The watchdog adds STOPPED before it sends a signal.
+  _Atomic uint64_t turn;
+  _Atomic pid_t pid, tid;
+  // Only used by the host.
+  uint64_t last_turn, measured_tick;
+  // Only used under the lock.
+  finding finding;
+  uint64_t seen_turn;
+  int64_t processor_time;
+  int waiting_ticks;
+  struct watch *next;
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct watch *watches;
+static _Atomic uint64_t ticks;
+
+_Atomic bool are_runs_abandoned;
+
+void vt_abandon_runs(void) { are_runs_abandoned = true; }
+
+int64_t real_processor_time(pid_t pid) {
+  struct timespec time = {0};
+  clockid_t clock;
+  return clock_getcpuclockid(pid, &clock) || clock_gettime(clock, &time) ? 0 : from_timespec(time);
+}
+
+// MARK: Memory
+
+/// The bytes of a process's memory that belong to no real file, including those that it shares with others.
+static size_t resident_memory(const char *status) {
+  return (find_field(status, "RssAnon:", 10) + find_field(status, "RssShmem:", 10)) << 10;
+}
+
+/// The bytes of the files from `memfd_create` that a process has open, and that this measurement has not counted yet.
+static size_t measure_unnamed_files(vt_machine *machine, const process *process) {
+  char path[32];
+  size_t size = 0;
+  snprintf(path, sizeof path, "/proc/%d/fd", process->pid);
+  DIR *folder = opendir(path);
+  if (!folder) return 0;
+  for (struct dirent *entry; (entry = readdir(folder));) {
+    struct stat status;
+    if (fstatat(dirfd(folder), entry->d_name, &status, 0) || status.st_nlink || is_own_device(machine, status.st_dev)) continue;
+    inode *file = find_inode(machine, status.st_dev, status.st_ino);
+    if (file->measured_tick != machine->watch->measured_tick) size += status.st_blocks * 512;
+    file->measured_tick = machine->watch->measured_tick;
+  }
+  closedir(folder);
+  return size;
+}
+
+bool uses_too_much_memory(vt_machine *machine) {
+  if (ticks - machine->watch->measured_tick < TICKS / 2) return false;
+  machine->watch->measured_tick = ticks;
+  char text[4096];
+  // Segments and unnamed files count even if no process has mapped them.
+  size_t resident = 0, private = 0, shared = 0, objects = machine->network ? measure_segments(machine) : 0;
+  for (const process *each = machine->processes; each; each = each->next) {
+    read_proc_file(each->pid, "status", text, sizeof text);
+    resident += resident_memory(text);
+    objects += measure_unnamed_files(machine, each);
+  }
+  if (resident + objects <= machine->most_memory) return false;
+  // This takes longer, and counts each shared page once.
+  for (const process *each = machine->processes; each; each = each->next) {
+    read_proc_file(each->pid, "smaps_rollup", text, sizeof text);
+    private += find_field(text, "Pss_Anon:", 10) << 10;
+    shared += find_field(text, "Pss_Shmem:", 10) << 10;
+  }
+  return private + MAX(shared, objects) > machine->most_memory;
+}
+
+// MARK: The watchdog's thread
+
+static finding examine(struct watch *watch, pid_t pid, pid_t tid) {
+  char status[4096];
+  read_proc_file(tid, "status", status, sizeof status);
+  if (resident_memory(status) > watch->machine->most_memory) return TOO_LARGE;
+  watch->waiting_ticks = strstr(status, "State:\tS") || strstr(status, "State:\tD") ? watch->waiting_ticks + 1 : 0;
+  if (watch->waiting_ticks >= watch->machine->patience * TICKS) return BLOCKED;
+  // Processor time counts, so that a busy machine changes nothing.
+  bool has_computed = real_processor_time(pid) - watch->processor_time >= SECOND / TICKS / 2;
+  return has_computed || are_runs_abandoned ? COMPUTING : NOTHING;
+}
+
+static void look_at(struct watch *watch) {
+  uint64_t turn = watch->turn;
+  pid_t pid = watch->pid, tid = watch->tid;
+  if (!turn) return;
+  if ((turn & ~STOPPED) != watch->seen_turn) {
+    watch->seen_turn = turn & ~STOPPED;
+    watch->processor_time = real_processor_time(pid);
+    watch->waiting_ticks = 0;
+    watch->finding = NOTHING;
+    return;
+  }
+  finding found = examine(watch, pid, tid);
+  if (found <= watch->finding || !atomic_compare_exchange_strong(&watch->turn, &turn, turn | STOPPED)) return;
+  watch->finding = found;
+  // Only SIGKILL ends some calls, such as one that fills a huge mapping.
+  syscall(SYS_tgkill, pid, tid, found == COMPUTING ? SIGSTOP : SIGKILL);
+}
+
+static void *look_after_programs(void *unused) {
+  while (true) {
+    usleep(1000000 / TICKS);
+    ticks++;
+    pthread_mutex_lock(&lock);
+    for (struct watch *watch = watches; watch; watch = watch->next) look_at(watch);
+    pthread_mutex_unlock(&lock);
+  }
+}
+
+// MARK: The host's thread
+
+void start_watching(vt_machine *machine) {
+  static bool is_started;
+  machine->watch = allocate(sizeof *machine->watch);
+  machine->watch->machine = machine;
+  pthread_mutex_lock(&lock);
+  machine->watch->next = watches;
+  watches = machine->watch;
+  pthread_t watchdog;
+  if (!is_started && (errno = pthread_create(&watchdog, NULL, look_after_programs, NULL))) vt_fail("starting a thread");
+  is_started = true;
+  pthread_mutex_unlock(&lock);
+}
+
+void stop_watching(vt_machine *machine) {
+  pthread_mutex_lock(&lock);
+  struct watch **link = &watches;
+  while (*link != machine->watch) link = &(*link)->next;
+  *link = machine->watch->next;
+  pthread_mutex_unlock(&lock);
+  free(machine->watch);
+}
+
+void begin_watch(const thread *self) {
+  struct watch *watch = self->machine->watch;
+  watch->pid = self->process->pid;
+  watch->tid = self->tid;
+  watch->turn = watch->last_turn += 2;
+}
+
+finding end_watch(const thread *self) {
+  struct watch *watch = self->machine->watch;
+  if (!(atomic_exchange(&watch->turn, 0) & STOPPED)) return NOTHING;
+  // The watchdog has the lock until it has sent its signal.
+  pthread_mutex_lock(&lock);
+  finding found = watch->finding;
+  pthread_mutex_unlock(&lock);
+  return found;
+}
+#endif

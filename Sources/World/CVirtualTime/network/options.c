@@ -1,0 +1,187 @@
+// The options of virtual sockets. The host keeps all that a program sets, and tells the network those that it acts on.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <linux/netlink.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
+typedef struct {
+  int level, name;
+  size_t size;
+  union {
+    int number;
+    struct linger linger;
+    struct timeval time;
+    struct group_req group;
+    char bytes[sizeof(struct group_req)];
+  };
+} option;
+
+#define NUMBER(level, name, value) {level, name, sizeof(int), {value}}
+/// The defaults of Linux that are not the integer 0.
+static const option defaults[] = {
+  NUMBER(SOL_SOCKET, SO_SNDBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVLOWAT, 1),
+  {SOL_SOCKET, SO_LINGER, sizeof(struct linger), {0}}, {SOL_SOCKET, SO_BINDTODEVICE, 0, {0}},
+  {SOL_SOCKET, SO_RCVTIMEO, sizeof(struct timeval), {0}}, {SOL_SOCKET, SO_SNDTIMEO, sizeof(struct timeval), {0}},
+  NUMBER(IPPROTO_TCP, TCP_KEEPIDLE, 7200), NUMBER(IPPROTO_TCP, TCP_KEEPINTVL, 75), NUMBER(IPPROTO_TCP, TCP_KEEPCNT, 9),
+  NUMBER(IPPROTO_TCP, TCP_MAXSEG, 1448), {IPPROTO_TCP, TCP_INFO, sizeof(struct tcp_info), {0}},
+  {IPPROTO_TCP, TCP_CONGESTION, 16, {.bytes = "cubic"}}, NUMBER(IPPROTO_IP, IP_TTL, 64), NUMBER(IPPROTO_IP, IP_MTU, 1500),
+  NUMBER(IPPROTO_IP, IP_MULTICAST_TTL, 1), NUMBER(IPPROTO_IP, IP_MULTICAST_LOOP, 1), {IPPROTO_IP, IP_OPTIONS, 0, {0}},
+  NUMBER(IPPROTO_IPV6, IPV6_UNICAST_HOPS, 64),
+};
+
+static const option *find_option(const option *options, size_t count, int level, int name) {
+  for (size_t place = 0; place < count; place++) {
+    if (options[place].level == level && options[place].name == name) return &options[place];
+  }
+  return NULL;
+}
+
+static const option *value_of(const virtual_socket *socket, int level, int name) {
+  static const option zero = NUMBER(0, 0, 0);
+  return find_option(ELEMENTS(option, socket->options), ELEMENT_COUNT(option, socket->options), level, name)
+    ?: find_option(defaults, COUNT(defaults), level, name) ?: &zero;
+}
+
+int socket_option(const virtual_socket *socket, int level, int name) { return value_of(socket, level, name)->number; }
+int64_t socket_timeout(const virtual_socket *socket, int name) { return MAX(from_timeval(value_of(socket, SOL_SOCKET, name)->time), 0); }
+
+void pass_options(vt_machine *machine, const virtual_socket *socket) {
+  struct linger linger = value_of(socket, SOL_SOCKET, SO_LINGER)->linger;
+  vt_socket_options options = {
+    .reuses_address = socket_option(socket, SOL_SOCKET, SO_REUSEADDR),
+    .reuses_port = socket_option(socket, SOL_SOCKET, SO_REUSEPORT),
+    .is_ipv6 = socket->family == AF_INET6,
+    .is_ipv6_only = socket_option(socket, IPPROTO_IPV6, IPV6_V6ONLY),
+    .resets_on_close = linger.l_onoff && !linger.l_linger,
+    .keeps_alive = socket_option(socket, SOL_SOCKET, SO_KEEPALIVE),
+    .may_broadcast = socket_option(socket, SOL_SOCKET, SO_BROADCAST),
+    .loops_multicast = socket_option(socket, IPPROTO_IP, IP_MULTICAST_LOOP),
+    .binds_any_address = socket_option(socket, IPPROTO_IP, IP_FREEBIND),
+    .keep_idle = socket_option(socket, IPPROTO_TCP, TCP_KEEPIDLE),
+    .keep_interval = socket_option(socket, IPPROTO_TCP, TCP_KEEPINTVL),
+    .keep_count = socket_option(socket, IPPROTO_TCP, TCP_KEEPCNT),
+    .user_timeout = socket_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT),
+  };
+  ask_network(machine, socket, VT_CONFIGURE, &(vt_socket_call){.options = options});
+}
+
+static bool is_supported(const virtual_socket *socket, int level, int name) {
+  if (name < 0 || name > 127) return false;
+  switch (level) {
+  case SOL_SOCKET: return name != SO_ZEROCOPY && name != SO_TIMESTAMPING;
+  case SOL_NETLINK: return socket->family == AF_NETLINK;
+  case SOL_PACKET: return socket->family == AF_PACKET;
+  case IPPROTO_IP: return socket->family == AF_INET || socket->family == AF_INET6;
+  case IPPROTO_IPV6: return socket->family == AF_INET6;
+  case IPPROTO_TCP: return socket->type == SOCK_STREAM && name != TCP_ULP && name != TCP_FASTOPEN_CONNECT;
+  default: return false;
+  }
+}
+
+/// Names the options that would change what a program sees, and are only stored.
+static void note_ignored(const thread *self, const option *new) {
+  static const struct {
+    int level, name;
+    const char *word;
+  } ignored[] = {
+    {SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF"}, {SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF"}, {SOL_SOCKET, SO_RCVLOWAT, "SO_RCVLOWAT"},
+    {SOL_SOCKET, SO_ATTACH_FILTER, "SO_ATTACH_FILTER"}, {SOL_SOCKET, SO_BINDTODEVICE, "SO_BINDTODEVICE"},
+    {IPPROTO_TCP, TCP_CORK, "TCP_CORK"}, {IPPROTO_TCP, TCP_DEFER_ACCEPT, "TCP_DEFER_ACCEPT"}, {IPPROTO_TCP, TCP_SYNCNT, "TCP_SYNCNT"},
+    {IPPROTO_TCP, TCP_NOTSENT_LOWAT, "TCP_NOTSENT_LOWAT"}, {IPPROTO_IP, IP_RECVERR, "IP_RECVERR"},
+    {IPPROTO_IP, IP_ADD_SOURCE_MEMBERSHIP, "IP_ADD_SOURCE_MEMBERSHIP"}, {IPPROTO_IPV6, IPV6_JOIN_GROUP, "IPV6_JOIN_GROUP"},
+  };
+  for (size_t place = 0; place < COUNT(ignored); place++) {
+    if (ignored[place].level == new->level && ignored[place].name == new->name) {
+      note_approximation(self, "The socket option %s has no effect.", ignored[place].word);
+    }
+  }
+  if (new->level == SOL_SOCKET && new->name == SO_LINGER && new->linger.l_onoff && new->linger.l_linger) {
+    note_approximation(self, "SO_LINGER with a time does not make close wait.");
+  }
+}
+
+/// Returns NATIVE if the option is not about a group.
+static int64_t change_membership(vt_machine *machine, virtual_socket *socket, const option *new) {
+  if (new->level == SOL_NETLINK && (new->name == NETLINK_ADD_MEMBERSHIP || new->name == NETLINK_DROP_MEMBERSHIP)) {
+    uint32_t bit = new->number >= 1 && new->number <= 32 ? 1u << (new->number - 1) : 0;
+    socket->groups = new->name == NETLINK_ADD_MEMBERSHIP ? socket->groups | bit : socket->groups & ~bit;
+    return new->number < 1 ? -EINVAL : 0;
+  }
+  bool is_old = new->name == IP_ADD_MEMBERSHIP || new->name == IP_DROP_MEMBERSHIP;
+  if (new->level != IPPROTO_IP || (!is_old && new->name != MCAST_JOIN_GROUP && new->name != MCAST_LEAVE_GROUP)) return NATIVE;
+  if (socket->type == SOCK_STREAM) return -EPROTO;
+  if (new->size < (is_old ? sizeof(struct ip_mreq) : sizeof new->group)) return -EINVAL;
+  uint32_t group = is_old ? (uint32_t)new->number : ((const struct sockaddr_in *)&new->group.gr_group)->sin_addr.s_addr;
+  bool joins = new->name == IP_ADD_MEMBERSHIP || new->name == MCAST_JOIN_GROUP;
+  return ask_network(machine, socket, joins ? VT_JOIN_GROUP : VT_LEAVE_GROUP, &(vt_socket_call){.ip = ntohl(group)});
+}
+
+/// Returns the `errno` with which Linux rejects the value.
+static int check_value(const option *new) {
+  // Most options of IP may be a single byte.
+  if (new->level == IPPROTO_IP) return new->name == IP_TTL && (new->number < -1 || !new->number || new->number > 255) ? EINVAL : 0;
+  bool is_general = new->level == SOL_SOCKET, is_timeout = is_general && (new->name == SO_RCVTIMEO || new->name == SO_SNDTIMEO);
+  if (is_general && new->name == SO_BINDTODEVICE) return new->size && *new->bytes && !interface_named(new->bytes) ? ENODEV : 0;
+  if (new->size < (is_timeout ? sizeof new->time : is_general && new->name == SO_LINGER ? sizeof new->linger : sizeof(int))) return EINVAL;
+  if (is_timeout && (new->time.tv_usec < 0 || new->time.tv_usec >= 1000000)) return EDOM;
+  if (is_general && (new->name == SO_TYPE || new->name == SO_ERROR || new->name == SO_ACCEPTCONN)) return ENOPROTOOPT;
+  bool is_keepalive = new->level == IPPROTO_TCP && new->name >= TCP_KEEPIDLE && new->name <= TCP_KEEPCNT;
+  return is_keepalive && (new->number < 1 || new->number > 32767) ? EINVAL : 0;
+}
+
+HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size) {
+  SCOPED_FILE file = borrow(self, descriptor);
+  if (file.error) return file.error;
+  virtual_socket *socket = file.inode->socket;
+  if (!socket && S_ISSOCK(file.status.st_mode) && level == SOL_SOCKET && (name == SO_TIMESTAMP || name == SO_TIMESTAMPNS)) {
+    // They would have the real time.
+    note_approximation(self, "The datagrams of Unix sockets have no timestamps.");
+    return 0;
+  }
+  if (!socket) return NATIVE;
+  option new = {level, name, MIN((size_t)size, sizeof new.bytes), {.bytes = ""}};
+  if (size < 0) return -EINVAL;
+  if (!is_supported(socket, level, name)) {
+    note_approximation(self, "The socket option %d of the level %d fails with ENOPROTOOPT.", name, level);
+    return -ENOPROTOOPT;
+  }
+  if (!read_memory(self, value, new.bytes, new.size)) return -EFAULT;
+  int64_t result = change_membership(machine, socket, &new);
+  if (result != NATIVE || check_value(&new)) return result != NATIVE ? result : -check_value(&new);
+  if (level == SOL_SOCKET && (name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE)) new.name = name == SO_SNDBUFFORCE ? SO_SNDBUF : SO_RCVBUF;
+  if (level == SOL_SOCKET && (new.name == SO_SNDBUF || new.name == SO_RCVBUF)) new.number = 2 * (int)MIN((unsigned)new.number, 1 << 29);
+  if (new.size && new.size < sizeof(int)) new.size = sizeof(int);
+  note_ignored(self, &new);
+  option *old = (option *)find_option(ELEMENTS(option, socket->options), ELEMENT_COUNT(option, socket->options), level, new.name);
+  *(old ?: (option *)extend(&socket->options, sizeof new)) = new;
+  pass_options(machine, socket);
+  return 0;
+}
+
+HANDLER(getsockopt, int descriptor, int level, int name, pointer to, pointer size_at) {
+  SCOPED_FILE file = borrow(self, descriptor);
+  if (file.error || !file.inode->socket) return file.error ?: NATIVE;
+  const virtual_socket *socket = file.inode->socket;
+  option found = *value_of(socket, level, name);
+  int room;
+  if (!read_memory(self, size_at, &room, sizeof room)) return -EFAULT;
+  if (room < 0 || !is_supported(socket, level, name)) return room < 0 ? -EINVAL : -EOPNOTSUPP;
+  switch (level == SOL_SOCKET ? name : 0) {
+  case SO_ERROR: found.number = (int)-ask_network(machine, socket, VT_TAKE_ERROR, NULL); break;
+  case SO_TYPE: found.number = socket->type; break;
+  case SO_DOMAIN: found.number = socket->family; break;
+  case SO_PROTOCOL: found.number = socket->protocol; break;
+  case SO_ACCEPTCONN: found.number = socket->listens; break;
+  }
+  if (level == IPPROTO_TCP && name == TCP_INFO) {
+    note_approximation(self, "TCP_INFO has only the state of a connection.");
+    int open = socket->events & POLLRDHUP ? TCP_CLOSE_WAIT : TCP_ESTABLISHED;
+    found.number = socket->listens ? TCP_LISTEN : ask_network(machine, socket, VT_PEER_ADDRESS, NULL) ? TCP_CLOSE : open;
+  }
+  show_events(machine, &file);
+  socklen_t size = (socklen_t)MIN((size_t)room, found.size);
+  return give(self, to, found.bytes, size) ?: give(self, size_at, &size, sizeof size);
+}
+#endif

@@ -1,0 +1,243 @@
+// The calls that start, replace, end and await processes.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <asm/prctl.h>
+#include <elf.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sched.h>
+#include <sys/prctl.h>
+
+// MARK: New threads
+
+static int64_t start_thread(thread *self, uint64_t flags, pointer cleared) {
+  vt_machine *machine = self->machine;
+  // A child that is not traced would run on real time, and outlive the run.
+  if (flags & CLONE_UNTRACED) return refuse(self, ENOSYS, "clone with CLONE_UNTRACED");
+  const uint64_t namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
+  if (flags & namespaces) return refuse(self, EPERM, "clone into new namespaces");
+  for (int pass = 0; machine->thread_count + ELEMENT_COUNT(zombie, machine->zombies) >= machine->most_threads; pass++) {
+    if (pass) {
+      end_program(machine, self->process->program, VT_TOO_MANY_THREADS, 0);
+      return GONE;
+    }
+    forget_zombies(machine);
+  }
+  self->call.clone_flags = flags;
+  self->call.clone_cleared = cleared;
+  return NATIVE;
+}
+
+HANDLER(fork) { return start_thread(self, 0, 0); }
+HANDLER(vfork) { return start_thread(self, CLONE_VM | CLONE_VFORK, 0); }
+HANDLER(clone, unsigned flags, pointer stack, pointer parent_tid, pointer child_tid) { return start_thread(self, flags, child_tid); }
+
+HANDLER(clone3, pointer arguments, size_t size) {
+  struct {
+    uint64_t flags, pidfd, child_tid;
+  } first;
+  if (size < sizeof first) return -EINVAL;
+  return read_memory(self, arguments, &first, sizeof first) ? start_thread(self, first.flags, first.child_tid) : -EFAULT;
+}
+
+// MARK: New programs
+
+/// Takes the facts that the kernel has put on the stack, behind the arguments and the environment. Returns where the vDSO is.
+static pointer read_auxiliary_vector(thread *self) {
+  pointer address = self->registers.rsp, vdso = 0;
+  uint64_t word = 0, entry[2];
+  read_memory(self, address, &word, sizeof word);
+  address += 8 * (word + 2);
+  do {
+    if (!read_memory(self, address, &word, sizeof word)) return 0;
+    address += 8;
+  } while (word);
+  for (; read_memory(self, address, entry, sizeof entry) && entry[0] != AT_NULL; address += sizeof entry) {
+    if (entry[0] == AT_SYSINFO_EHDR) vdso = entry[1];
+    if (entry[0] == AT_ENTRY) patch_executable(self, entry[1]);
+    if (entry[0] != AT_RANDOM) continue;
+    uint64_t random[2] = {next_random(self->process->program), next_random(self->process->program)};
+    write_memory(self, entry[1], random, sizeof random);
+  }
+  return vdso;
+}
+
+void prepare_image(thread *self) {
+  vt_machine *machine = self->machine;
+  process *process = self->process;
+  // The thread stops once more at the end of the call that has loaded the program.
+  int status = resume(self, PTRACE_SYSCALL, 0);
+  if (status != W_STOPCODE(SIGTRAP | 0x80)) {
+    self->missed_stop = status ? status : -1;
+    return;
+  }
+  log_result(self, 0);
+  trace(PTRACE_GETREGS, self->tid, 0, &self->registers);
+  note_started_files(self);
+  pointer vdso = read_auxiliary_vector(self);
+
+  // The program has no instruction for system calls at a known place, so it gets one for a moment.
+  struct user_regs_struct start = self->registers;
+  long code = ptrace(PTRACE_PEEKTEXT, self->tid, start.rip, 0);
+  trace(PTRACE_POKETEXT, self->tid, start.rip, (void *)((code & ~0xFFFFL) | 0x050F));
+  self->registers.rip += 2;
+  self->call = (call){.number = SYS_execve, .is_performed = true};
+  // From now on the processor refuses to tell its features, and the host hides its number. Not all processors can do this.
+  perform_as(self, SYS_arch_prctl, ARCH_SET_CPUID, 0);
+  install_clock_page(self, vdso);
+  trace(PTRACE_POKETEXT, self->tid, start.rip, (void *)code);
+  trace(PTRACE_SETREGS, self->tid, 0, &start);
+
+  note_wall_readings(machine);
+  machine->wall_lead += 1000;
+  for (struct process *each = machine->processes; each; each = each->next) each->is_clock_shown = false;
+  show_clock(self);
+  remove_timers(machine, process, true);
+  remove_aio_contexts(machine, process);
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *each = machine->threads[place];
+    if (each->waits == SPAWN && each->child == self->tid) make_ready(each);
+  }
+}
+
+static int64_t load_program(thread *self) {
+  vt_machine *machine = self->machine;
+  if (is_alone(self)) return NATIVE;
+  // The kernel ends the other threads first, and waits until the host has taken notice of each.
+  trace(PTRACE_SYSCALL, self->tid, 0, 0);
+  for (size_t place = 0;; place++) {
+    if (place >= machine->thread_count) place = 0;
+    thread *other = machine->threads[place];
+    int status;
+    if (other->process != self->process) continue;
+    if (other->waits == LAST) {
+      make_ready(other);
+      trace(PTRACE_CONT, other->tid, 0, 0);
+    }
+    if (waitpid(other->tid, &status, __WALL | WNOHANG) != other->tid) continue;
+    if (status >> 16 == PTRACE_EVENT_EXEC) {
+      // The thread now has the number of the process's first one.
+      if (other != self) remove_thread(other);
+      self->tid = self->process->pid;
+      self->shown_tid = self->process->shown_pid;
+      prepare_image(self);
+      return DONE;
+    }
+    if (other == self) {
+      // The call has failed.
+      self->missed_stop = status;
+      self->call.is_pending = false;
+      return DONE;
+    }
+    if (WIFSTOPPED(status)) {
+      trace(PTRACE_CONT, other->tid, 0, 0);
+    } else {
+      remove_thread(other);
+    }
+  }
+}
+
+HANDLER(execve) { return load_program(self); }
+HANDLER(execveat) { return load_program(self); }
+
+// MARK: The end
+
+HANDLER(exit_group, int code) {
+  log_result(self, GONE);
+  trace(PTRACE_CONT, self->tid, 0, 0);
+  end_process(machine, self->process, code & 0xFF, 0);
+  return GONE;
+}
+
+/// The parent has learned of the end of a child. It gets the child's processor time unless it leaves the child as it is.
+static int64_t report_child(thread *self, pid_t child, bool is_left, pointer usage) {
+  buffer *zombies = &self->machine->zombies;
+  int64_t time = 0;
+  for (size_t place = 0; place < ELEMENT_COUNT(zombie, *zombies); place++) {
+    const zombie *each = &ELEMENTS(zombie, *zombies)[place];
+    if ((self->machine->network ? each->shown_pid : each->pid) != child) continue;
+    time = each->processor_time;
+    if (!is_left) remove_bytes(zombies, place * sizeof *each, sizeof *each);
+    break;
+  }
+  if (!is_left) self->process->children_time += time;
+  struct rusage used = usage_of(time);
+  return usage ? give(self, usage, &used, sizeof used) : 0;
+}
+
+HANDLER(wait4, pid_t pid, pointer status, int options, pointer usage) {
+  if (self->call.is_interrupted) return -ERESTARTSYS;
+  int64_t child = perform_with(self, 2, (unsigned)options | WNOHANG);
+  if (child > 0) return report_child(self, (pid_t)child, false, usage) ?: child;
+  return child || options & WNOHANG ? child : wait_for(self, CHILD, NEVER, 0, -ERESTARTSYS);
+}
+
+HANDLER(waitid, int kind, pid_t id, pointer information, int options, pointer usage) {
+  if (self->call.is_interrupted) return -ERESTARTSYS;
+  siginfo_t child = {0};
+  pointer room = information ? information : ARGUMENT_ROOM;
+  int64_t result = perform_as(self, SYS_waitid, kind, id, room, (unsigned)options | WNOHANG);
+  if (result || !read_memory(self, room, &child, offsetof(siginfo_t, si_status))) return result;
+  if (child.si_pid) return report_child(self, child.si_pid, options & WNOWAIT, usage);
+  return options & WNOHANG ? 0 : wait_for(self, CHILD, NEVER, 0, -ERESTARTSYS);
+}
+
+// MARK: Identity
+
+HANDLER(getpid) { return self->process->shown_pid; }
+HANDLER(gettid) { return self->shown_tid; }
+HANDLER(getppid) { return self->process->parent ? self->process->parent->shown_pid : 1; }
+HANDLER(getgroups, int room) { return room < 0 ? -EINVAL : 0; }
+
+/// The kernel would call any other user invalid, because the machine's namespace has only one.
+static int64_t keep_identity(thread *self, int real, int effective, int saved) {
+  const int wanted[] = {real, effective, saved};
+  for (size_t place = 0; place < COUNT(wanted); place++) {
+    if (wanted[place] != USER && wanted[place] != -1) return -EPERM;
+  }
+  return 0;
+}
+
+HANDLER(setuid, int user) { return user == -1 ? -EINVAL : keep_identity(self, user, -1, -1); }
+HANDLER(setgid, int group) { return group == -1 ? -EINVAL : keep_identity(self, group, -1, -1); }
+HANDLER(setreuid, int real, int effective) { return keep_identity(self, real, effective, -1); }
+HANDLER(setregid, int real, int effective) { return keep_identity(self, real, effective, -1); }
+HANDLER(setresuid, int real, int effective, int saved) { return keep_identity(self, real, effective, saved); }
+HANDLER(setresgid, int real, int effective, int saved) { return keep_identity(self, real, effective, saved); }
+
+HANDLER(pidfd_open, pid_t pid) {
+  const thread *target = find_thread(machine, pid);
+  return pid <= 0 ? -EINVAL : target ? perform_with(self, 0, target->tid) : -ESRCH;
+}
+
+HANDLER(sched_yield) { return looks_too_often(self, 5) ? WAITS : finish_and_yield(self, 0); }
+
+// MARK: Settings that would take a thread out of the host's control
+
+/// A filter would also see the calls that the host lets a thread make.
+static int64_t leave_out_filter(thread *self, pointer filter) {
+  if (!read_memory(self, filter, &(struct sock_fprog){0}, sizeof(struct sock_fprog))) return -EFAULT;
+  note_approximation(self, "The seccomp filter of a program has no effect.");
+  return 0;
+}
+
+HANDLER(prctl, int option, unsigned long mode, pointer filter) {
+  if (option == PR_SET_TSC) return refuse(self, EINVAL, "prctl with PR_SET_TSC");
+  return mode == SECCOMP_MODE_FILTER ? leave_out_filter(self, filter) : -EINVAL;
+}
+
+HANDLER(seccomp, unsigned operation, unsigned flags, pointer filter) {
+  if (operation != SECCOMP_SET_MODE_FILTER) return NATIVE;
+  if (flags & SECCOMP_FILTER_FLAG_NEW_LISTENER) return refuse(self, EINVAL, "seccomp with a listener");
+  // Linux 6.1 has six flags.
+  return flags >> 6 ? -EINVAL : leave_out_filter(self, filter);
+}
+
+HANDLER(arch_prctl) { return refuse(self, ENODEV, "arch_prctl with ARCH_SET_CPUID"); }
+
+HANDLER(personality, unsigned persona) {
+  const unsigned query = ~0u, fixed_addresses = 0x0040000;
+  return perform_with(self, 0, persona == query ? query : persona | fixed_addresses) & ~(int64_t)fixed_addresses;
+}
+#endif

@@ -1,0 +1,182 @@
+// The host's records of threads and processes, from their start to their end.
+
+#include "../host.h"
+#if IS_SUPPORTED
+
+process *add_process(vt_machine *machine, vt_program *program, pid_t pid, const process *creator) {
+  process *new = allocate(sizeof *new);
+  *new = (process){
+    .program = program, .pid = pid, .pidfd = (int)syscall(SYS_pidfd_open, pid, 0), .started = uptime(machine),
+    .read_signals = creator ? creator->read_signals : 0, .nice = creator ? creator->nice : 0, .next = machine->processes,
+  };
+  if (new->pidfd < 0) vt_fail("pidfd_open");
+  memcpy(new->limits, creator ? creator->limits : initial_limits, sizeof new->limits);
+  return machine->processes = new;
+}
+
+static process *find_process(const vt_machine *machine, pid_t pid) {
+  process *found = machine->processes;
+  while (found && found->pid != pid) found = found->next;
+  return found;
+}
+
+void forget_zombies(vt_machine *machine) {
+  for (size_t place = ELEMENT_COUNT(zombie, machine->zombies); place-- > 0;) {
+    // The real number may belong to another process by now.
+    const zombie *each = &ELEMENTS(zombie, machine->zombies)[place];
+    bool is_there = !kill(each->pid, 0) && (!machine->network || (pid_t)status_field(each->pid, "NSpid:", 10) == each->shown_pid);
+    if (!is_there) remove_bytes(&machine->zombies, place * sizeof(zombie), sizeof(zombie));
+  }
+}
+
+void check_children(vt_machine *machine, const process *parent) {
+  for (process *child = machine->processes; child; child = child->next) {
+    if (child->parent != parent) continue;
+    child->has_signals = true;
+    if (status_field(child->pid, "ShdPnd:", 16) & SIGNAL_BIT(SIGKILL)) child->is_killed = true;
+  }
+}
+
+static void remove_process(vt_machine *machine, process *old) {
+  process **link = &machine->processes;
+  while (*link != old) link = &(*link)->next;
+  *link = old->next;
+  check_children(machine, old);
+  for (process *other = machine->processes; other; other = other->next) {
+    // The kernel has given the orphan to a subreaper, or to the init process.
+    if (other->parent == old) other->parent = find_process(machine, (pid_t)status_field(other->pid, "PPid:", 10));
+  }
+  remove_timers(machine, old, false);
+  remove_aio_contexts(machine, old);
+  close(old->pidfd);
+  free(old);
+  machine->changes++;
+}
+
+thread *add_thread(vt_machine *machine, pid_t tid, process *process) {
+  thread *new = allocate(sizeof *new);
+  machine->last_shown_tid = machine->network ? (pid_t)status_field(tid, "NSpid:", 10) : machine->last_shown_tid + 1;
+  *new = (thread){.machine = machine, .process = process, .tid = tid, .shown_tid = machine->last_shown_tid};
+  make_ready(new);
+  if (process->pid == tid) process->shown_pid = new->shown_tid;
+  append(&machine->thread_storage, &new, sizeof new);
+  machine->threads = ELEMENTS(thread *, machine->thread_storage);
+  machine->thread_count++;
+  return new;
+}
+
+void remove_thread(thread *old) {
+  vt_machine *machine = old->machine;
+  forget_files(old);
+  cancel_syncs(machine, old);
+  remove_timers_on(machine, &old->processor_time);
+  size_t place = 0;
+  while (machine->threads[place] != old) place++;
+  remove_bytes(&machine->thread_storage, place * sizeof old, sizeof old);
+  machine->thread_count--;
+  free(old->logged_call);
+  free(old);
+}
+
+thread *find_thread(const vt_machine *machine, pid_t number) {
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *each = machine->threads[place];
+    // On a machine that is not isolated, `fork` returns real numbers.
+    if (each->shown_tid == number || (!machine->network && each->tid == number)) return each;
+  }
+  return NULL;
+}
+
+bool is_alone(const thread *self) {
+  for (size_t place = 0; place < self->machine->thread_count; place++) {
+    const thread *other = self->machine->threads[place];
+    if (other != self && other->process == self->process) return false;
+  }
+  return true;
+}
+
+void use_processor(thread *self, int64_t time) {
+  self->processor_time += time;
+  self->process->processor_time += time;
+  self->machine->processor_time += time;
+}
+
+// MARK: The end of a process
+
+/// The process must not have been reaped yet.
+static void note_death(const process *process, int signal) {
+  vt_death death = {.signal = signal, .is_first = process == process->program->first};
+  read_proc_file(process->pid, "comm", death.name, sizeof death.name);
+  *strchrnul(death.name, '\n') = 0;
+  append(&process->program->deaths, &death, sizeof death);
+}
+
+bool vt_next_death(vt_program *program, vt_death *death) {
+  if (!program->deaths.count) return false;
+  memcpy(death, program->deaths.bytes, sizeof *death);
+  remove_bytes(&program->deaths, 0, sizeof *death);
+  return true;
+}
+
+void reap(pid_t tid) {
+  for (int status = next_stop(tid); WIFSTOPPED(status); status = next_stop(tid)) trace(PTRACE_CONT, tid, 0, 0);
+}
+
+/// The kernel reports the first thread of a process last, once all others have been waited for.
+static void reap_threads(vt_machine *machine, process *process) {
+  for (int last = 0; last < 2; last++) {
+    for (size_t place = machine->thread_count; place-- > 0;) {
+      thread *each = machine->threads[place];
+      if (each->process != process || (each->tid == process->pid) != last) continue;
+      if (each->waits == LAST || each->missed_stop) trace(PTRACE_CONT, each->tid, 0, 0);
+      reap(each->tid);
+      remove_thread(each);
+    }
+  }
+}
+
+/// Tells the parent that its child has ended.
+static void tell_parent(vt_machine *machine, process *parent, pid_t child) {
+  parent->has_signals = true;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    thread *each = machine->threads[place];
+    if (each->process == parent && (each->waits == CHILD || (each->waits == SPAWN && each->child == child))) make_ready(each);
+  }
+}
+
+void end_process(vt_machine *machine, process *ended, int exit_code, int signal) {
+  // The host knows of each SIGKILL that comes from within the machine.
+  if (signal == SIGKILL && !ended->is_killed) return end_program(machine, ended->program, VT_KILLED_OUTSIDE, 0);
+  if (signal) note_death(ended, signal);
+  if (ended == ended->program->first) {
+    return end_program(machine, ended->program, signal ? VT_KILLED : VT_EXITED, signal ? signal : exit_code);
+  }
+  reap_threads(machine, ended);
+  zombie rest = {ended->pid, ended->shown_pid, ended->processor_time + ended->children_time};
+  append(&machine->zombies, &rest, sizeof rest);
+  // Any ancestor may be a subreaper, which now adopts the children that have ended before.
+  for (process *parent = ended->parent; parent; parent = parent->parent) tell_parent(machine, parent, ended->pid);
+  bool leaves_orphans = !ended->parent || machine->zombies.count > sizeof rest;
+  remove_process(machine, ended);
+  wake_for_dead_owners(machine);
+  if (!leaves_orphans) return;
+  reap_orphans(machine);
+  if (ELEMENT_COUNT(zombie, machine->zombies) < 16) forget_zombies(machine);
+}
+
+void end_program(vt_machine *machine, vt_program *program, vt_condition condition, int number) {
+  if (!program->first) return;
+  for (process *process = machine->processes, *next; process; process = next) {
+    next = process->next;
+    if (process->program != program) continue;
+    kill(process->pid, SIGKILL);
+    reap_threads(machine, process);
+    remove_process(machine, process);
+  }
+  reap_orphans(machine);
+  forget_zombies(machine);
+  program->first = NULL;
+  program->status.condition = condition;
+  program->status.number = number;
+}
+#endif

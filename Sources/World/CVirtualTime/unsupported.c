@@ -1,0 +1,37 @@
+// Other systems cannot create a machine, so the functions that need one are never called.
+
+#include "include/CVirtualTime.h"
+
+#if !(defined(__linux__) && defined(__x86_64__))
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+vt_machine *vt_create(const vt_settings *settings, const char **step) {
+  *step = "virtual time, which needs Linux on an x86-64 processor";
+  errno = ENOSYS;
+  return 0;
+}
+void vt_fail(const char *step) {
+  perror(step);
+  _exit(70);
+}
+int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) { return write(descriptor, bytes, count); }
+void vt_destroy(vt_machine *machine) {}
+void vt_reboot(vt_machine *machine) {}
+int vt_pid(const vt_machine *machine) { return 0; }
+vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) { return (vt_state){0}; }
+void vt_abandon_runs(void) {}
+size_t vt_take(vt_machine *machine, vt_list list, const char **texts) { return 0; }
+bool vt_next_death(vt_program *program, vt_death *death) { return false; }
+vt_program *vt_start(vt_machine *machine, const vt_command *command) { return 0; }
+vt_status vt_status_of(const vt_program *program) { return (vt_status){0}; }
+void vt_end(vt_machine *machine, vt_program *program) {}
+void vt_write(vt_program *program, const char *bytes, size_t count) {}
+size_t vt_read(vt_program *program, int stream, const char **bytes) { return 0; }
+const char *vt_call_name(int call) { return 0; }
+bool vt_next_sync(vt_machine *machine, vt_sync *sync) { return false; }
+void vt_finish_sync(vt_machine *machine, uint64_t number, bool succeeded) {}
+void vt_set_disk_full(vt_machine *machine, bool is_full) {}
+void vt_wake_socket(vt_machine *machine, int socket) {}
+#endif

@@ -1,0 +1,134 @@
+"""Runs the servers of scenarios without clients and faults, natively and hosted, and compares the warnings that they log.
+
+The exit code is 1 if a hosted server ends, or logs a warning that it does not log natively and that is not in KNOWN. The native
+servers run in real time, all at once, in namespaces that only root can create.
+"""
+
+import argparse
+import concurrent.futures
+import datetime
+import json
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+
+from ruamel.yaml import YAML
+
+# The levels of Redis, MongoDB, etcd and NATS are single characters or abbreviations.
+WARNING = re.compile(r'(?i:warn|error|fatal|critical|alert|panic|failed|cannot|timeout \(|unable)|\d # |"s":"[WEF]"| [WEC] \| |\[(WRN|ERR|FTL)\]')
+# Patterns for warnings that only hosted servers log, with the reason.
+KNOWN = {}
+
+# A root with the files that a node has. The arguments are an empty folder with the node's files beside it, and the scenario's folder.
+NODE = r"""
+cd "$1"; mount -t tmpfs -o mode=755 root .; cd "$1"
+mkdir -p usr opt etc dev sys proc scenario data run tmp var/log var/lib var/tmp
+for name in usr opt etc dev sys; do mount --rbind "/$name" "$name"; done
+for name in bin sbin lib lib64; do ln -s "usr/$name" "$name"; done
+for name in hosts passwd group resolv.conf; do mount --bind "../$name" "etc/$name"; done
+ln -s /run var/run; mount -t proc proc proc; mount -t tmpfs shm dev/shm; mount --bind -o ro "$2" scenario
+cp -r ../data .; chown -R 1000:1000 data run tmp var; chmod 700 data
+hostname "$(basename "$(dirname "$1")")"
+rights=+net_admin,+net_raw,+net_bind_service
+exec chroot . setpriv --reuid 1000 --regid 1000 --clear-groups --inh-caps $rights --ambient-caps $rights sh -c "$(cat ../start)"
+"""
+
+
+def command_line(command):
+    return command if isinstance(command, str) else shlex.join(command)
+
+
+def prepare_node(folder, node, server, addresses):
+    def expand(text):
+        values = {"name": node, "ip": addresses[node], "number": list(addresses).index(node) + 1}
+        values |= {f"{name}.ip": ip for name, ip in addresses.items()}
+        return re.sub(r"\$\{([\w.]+)\}", lambda match: str(values.get(match[1], match[0])), text)
+
+    variables = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/data", "USER": "faultline", "LANG": "C.UTF-8", "TZ": "UTC"} | server["environment"]
+    environment = ["env", "-i", *(expand(f"{name}={value}") for name, value in variables.items()), "sh", "-c"]
+    steps = [shlex.join([*environment, expand(command_line(server[key]))]) for key in ("setup", "command") if key in server]
+    files = {
+        "start": " && ".join(["cd /data", *steps]),
+        "hosts": "127.0.0.1 localhost\n" + "".join(f"{ip} {name}\n" for name, ip in addresses.items()),
+        "passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::/data:/bin/sh\n",
+        "group": "root:x:0:\nfaultline:x:1000:\n",
+        "resolv.conf": "",
+    }
+    for name in "root", "data":
+        (folder / name).mkdir(parents=True)
+    for name, text in (files | {f"data/{name}": expand(text) for name, text in server.get("files", {}).items()}).items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+
+
+def run_natively(cluster, seconds):
+    given = cluster["nodes"] if isinstance(cluster["nodes"], list) else [f"n{place + 1}" for place in range(cluster["nodes"])]
+    nodes = [{"name": node} if isinstance(node, str) else node for node in given]
+    addresses = {node["name"]: f"10.0.0.{number}" for number, node in enumerate(nodes, 1)}
+    script = ["set -e; mount -t tmpfs run /run; ip link add switch up type bridge mcast_snooping 0"]
+    with tempfile.TemporaryDirectory() as folder:
+        for node in nodes:
+            name, server = node["name"], cluster["server"] | node.get("server", {})
+            prepare_node(pathlib.Path(folder, name), name, server, addresses)
+            start = shlex.join(["unshare", "-muipf", "sh", "-ec", NODE, "node", f"{folder}/{name}/root", server["folder"]])
+            script += [
+                f"ip netns add {name}; ip link add v{name} up master switch type veth peer eth0 netns {name}",
+                f"ip -n {name} address add {addresses[name]}/8 dev eth0; ip -n {name} link set eth0 up; ip -n {name} link set lo up",
+                f"ip netns exec {name} {start} &",
+            ]
+        # All processes end with the first one of their namespace.
+        words = ["unshare", "-nmpf", "--kill-child", "sh", "-c", "\n".join([*script, f"sleep {seconds}"])]
+        with open(f"{folder}/output", "a+", errors="replace") as output:
+            subprocess.run(words, stdin=subprocess.DEVNULL, stdout=output, stderr=output, check=True)
+            output.seek(0)
+            return output.read().splitlines()
+
+
+def run_hosted(cluster, options):
+    scenario = {
+        "faultline": 1, "name": "idle", "duration": f"{options.seconds}s", "clocks": {"start": str(datetime.date.today())},
+        "cluster": cluster, "expect": ["safety"],
+    }
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "idle.yaml").write_text(json.dumps(scenario))
+        words = [options.program, "run", "idle.yaml", "--no-report", "--no-trace", "--no-metrics", "--out", "out"]
+        done = subprocess.run(words, cwd=folder, capture_output=True, text=True)
+        if done.returncode:
+            return [f"error: Faultline has ended with {done.returncode}: {done.stdout}"]
+        # A server that writes nothing has no such file.
+        lines = "".join(log.read_text(errors="replace") for log in pathlib.Path(folder).glob("out/*/*/output.log")).splitlines()
+        return [re.sub(r"^\S+ \S+ . ?", "", line) for line in lines]
+
+
+def warnings(lines):
+    """One line for each kind. Words with digits or without small letters make no difference."""
+    return {" ".join(re.findall(r"\b[A-Z]?[a-z]{4,}\b", line)): line for line in lines if WARNING.search(line)}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", type=os.path.abspath)
+    parser.add_argument("scenarios", nargs="+")
+    parser.add_argument("--seconds", type=int, default=600)
+    options = parser.parse_args()
+    shown = lambda path: subprocess.check_output([options.program, "validate", "--show", path], text=True)
+    clusters = {path: YAML(typ="safe").load(shown(path))["cluster"] for path in options.scenarios}
+    with concurrent.futures.ThreadPoolExecutor(len(clusters)) as pool:
+        native = {path: pool.submit(run_natively, cluster, options.seconds) for path, cluster in clusters.items()}
+        hosted = {path: warnings(run_hosted(cluster, options)) for path, cluster in clusters.items()}
+    unknown = 0
+    for path, found in hosted.items():
+        expected = warnings(native[path].result())
+        print(f"{path}: {len(found)} kinds of warnings hosted, {len(expected)} natively")
+        for line in (line for kind, line in found.items() if kind not in expected):
+            reason = next((reason for pattern, reason in KNOWN.items() if re.search(pattern, line)), None)
+            unknown += reason is None
+            print(f"  {'known: ' + reason if reason else '✗'} {line[:300]}")
+    sys.exit(1 if unknown else 0)
+
+
+main()

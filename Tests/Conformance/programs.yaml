@@ -1,0 +1,15 @@
+faultline: 1
+name: programs
+description: The programs whose output the tests compare with Linux, and the tools that look at a node.
+duration: 60s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    folder: ../Tools/CommandTests/Programs
+    command: |
+      set -e
+      for name in sockets processes system; do python3 /scenario/$name.py; done
+      ps aux; ss -anp; ip address add 10.0.0.100/8 dev eth0; ip address; ip route; cat /proc/self/maps /proc/self/limits
+      sleep 100
+expect: [safety]

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# tested.sh [ID...]: applies each patch in `tested` to a copy of the package, and runs the tests that its `oracle` names. They must
+# pass without the patch, and fail with it. The copy is built in debug mode, and is kept in `.build/tested`.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+patches=$PWD/Tests/Mutants/tested
+[ $# != 0 ] || set -- $(basename -s .patch "$patches"/*.patch)
+mkdir -p .build/tested
+rsync --recursive --links --checksum --delete Package.swift Sources Tests .build/tested
+cd .build/tested
+
+field() { sed -n "s/^$1: //p" "$patches/$2.patch"; }
+build() { swift build --build-tests --disable-index-store -debug-info-format none >build.log 2>&1 || { tail -n 30 build.log; exit 70; }; }
+run() { NO_COLOR=1 timeout 900 .build/debug/faultlinePackageTests.xctest --testing-library swift-testing --filter "$1" >test.log 2>&1; }
+
+build
+for oracle in $(for id in "$@"; do field oracle "$id"; done | sort -u); do
+  run "$oracle" && grep -q '^✔ Test run with [1-9]' test.log || { cat test.log; echo "$oracle does not pass without a defect"; exit 1; }
+done
+
+missed=0
+for id in "$@"; do
+  patch --quiet --strip 1 <"$patches/$id.patch"
+  build
+  if run "$(field oracle "$id")"; then verdict=MISSED missed=1; else verdict=caught; fi
+  echo "$id $verdict: $(field sentence "$id")"
+  patch --quiet --strip 1 --reverse <"$patches/$id.patch"
+done
+exit "$missed"
