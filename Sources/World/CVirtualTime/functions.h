@@ -4,7 +4,8 @@
 
 // dispatch.c
 const call_entry *find_call(long number);
-/// Writes a seccomp filter of at most `MOST_FILTER_LENGTH` instructions that stops programs at the traced calls. Returns its length.
+/// Writes a seccomp filter of at most `MOST_FILTER_LENGTH` instructions that stops programs at the traced calls. Returns its
+/// length.
 struct sock_filter;
 unsigned short make_filter(struct sock_filter *code, bool is_isolated, bool traces_all);
 #define MOST_FILTER_LENGTH 1024
@@ -207,7 +208,8 @@ uint64_t signals_to_read(const thread *);
 bool has_interrupting_signal(const thread *);
 /// Ends the wait of one thread for which a signal is pending. Returns false if there is none.
 bool deliver_signal(vt_machine *);
-/// Returns the thread that is to run in the place of this one. As in Linux, the first thread of a process takes its signals if it can.
+/// Returns the thread that is to run in the place of this one. As in Linux, the first thread of a process takes its signals if it
+/// can.
 thread *prefer_first_thread(thread *);
 /// Replaces the real processor time of a child that has ended.
 void hide_child_time(siginfo_t *);

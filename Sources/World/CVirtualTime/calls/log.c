@@ -1,4 +1,5 @@
-// What the caller is told about programs: their system calls, the files from which they start, and the approximations that they meet.
+// What the caller is told about programs: their system calls, the files from which they start, and the approximations that they
+// meet.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -45,7 +46,9 @@ void note_approximation(const thread *self, const char *format, ...) {
   if (machine->approximation_count >= MOST_APPROXIMATIONS) return;
   snprintf(text, sizeof text, "%s\t%s", process_name(self, name), sentence);
   if (!remember(machine, text)) return;
-  if (++machine->approximation_count == MOST_APPROXIMATIONS) snprintf(text, sizeof text, "%s\tFurther ones are not listed.", name);
+  if (++machine->approximation_count == MOST_APPROXIMATIONS) {
+    snprintf(text, sizeof text, "%s\tFurther ones are not listed.", name);
+  }
   append(&machine->lists[VT_APPROXIMATIONS], text, strlen(text) + 1);
 }
 
@@ -93,12 +96,16 @@ static void print_descriptor(const thread *self, buffer *line, int descriptor) {
     if (*path != '/' && !strstr(path, "anon_inode:")) *strchrnul(path, ':') = 0;
     return print(line, "<%s>", file.inode->timer ? "timerfd" : path);
   }
-  if (socket->family == AF_NETLINK || socket->family == AF_PACKET) return print(line, socket->family == AF_PACKET ? "<packet>" : "<netlink>");
+  if (socket->family == AF_NETLINK || socket->family == AF_PACKET) {
+    return print(line, socket->family == AF_PACKET ? "<packet>" : "<netlink>");
+  }
   print(line, "<%s", socket->type == SOCK_STREAM ? "TCP" : socket->type == SOCK_DGRAM ? "UDP" : "raw");
   for (int is_peer = 0; is_peer < 2; is_peer++) {
     vt_socket_call end = {0};
     if (ask_network(self->machine, socket, is_peer ? VT_PEER_ADDRESS : VT_LOCAL_ADDRESS, &end) || !end.port) break;
-    print(line, "%s%u.%u.%u.%u:%u", is_peer ? "->" : " ", end.ip >> 24, end.ip >> 16 & 255, end.ip >> 8 & 255, end.ip & 255, end.port);
+    print(
+      line, "%s%u.%u.%u.%u:%u", is_peer ? "->" : " ", end.ip >> 24, end.ip >> 16 & 255, end.ip >> 8 & 255, end.ip & 255,
+      end.port);
   }
   print(line, ">");
 }

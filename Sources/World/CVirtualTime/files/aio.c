@@ -92,7 +92,8 @@ static int64_t submit(thread *self, aio_context *context, pointer address) {
   struct iocb request;
   if (!read_memory(self, address, &request, sizeof request)) return -EFAULT;
   int command = request.aio_lio_opcode;
-  bool writes = command == IOCB_CMD_PWRITE || command == IOCB_CMD_PWRITEV, reads = command == IOCB_CMD_PREAD || command == IOCB_CMD_PREADV;
+  bool writes = command == IOCB_CMD_PWRITE || command == IOCB_CMD_PWRITEV;
+  bool reads = command == IOCB_CMD_PREAD || command == IOCB_CMD_PREADV;
   bool syncs = command == IOCB_CMD_FSYNC || command == IOCB_CMD_FDSYNC, notifies = request.aio_flags & IOCB_FLAG_RESFD;
   SCOPED_FILE file = borrow(self, request.aio_fildes);
   if (file.error || (!syncs && (fcntl(file.copy, F_GETFL) & O_ACCMODE) == (writes ? O_RDONLY : O_WRONLY))) return -EBADF;
@@ -110,7 +111,8 @@ static int64_t submit(thread *self, aio_context *context, pointer address) {
   if (notifies && strcmp(path_of(notified, path), "anon_inode:[eventfd]")) return notified < 0 ? -EBADF : -EINVAL;
 
   context->room--;
-  struct io_event event = {.data = request.aio_data, .obj = address, .res = read_or_write(self, &file, &data, request.aio_offset, writes)};
+  struct io_event event = {
+    .data = request.aio_data, .obj = address, .res = read_or_write(self, &file, &data, request.aio_offset, writes)};
   bool needs_sync = syncs || (writes && event.res >= 0 && syncs_writes(&file, request.aio_rw_flags));
   pending_sync *sync = needs_sync ? request_sync(self->machine, &file, context, complete_sync) : NULL;
   if (!sync) {
@@ -128,7 +130,8 @@ HANDLER(io_submit, pointer id, long count, pointer requests) {
   if (!context || count < 0) return -EINVAL;
   long done = 0;
   for (pointer request; done < count; done++) {
-    int64_t error = read_memory(self, requests + done * sizeof request, &request, sizeof request) ? submit(self, context, request) : -EFAULT;
+    int64_t error =
+      read_memory(self, requests + done * sizeof request, &request, sizeof request) ? submit(self, context, request) : -EFAULT;
     if (error) return done ?: error;
   }
   return done;
@@ -140,7 +143,8 @@ HANDLER(io_getevents, pointer id, long least, long most, pointer to, pointer tim
   if (!context || least < 0 || least > most) return -EINVAL;
   if (duration < 0) return duration;
   long count = MIN((long)ELEMENT_COUNT(struct io_event, context->events), most);
-  int64_t result = count && count >= least ? 0 : wait_for(self, CHANGE, least ? deadline(self, duration) : AT_ONCE, 0, count ? 0 : -EINTR);
+  int64_t result =
+    count && count >= least ? 0 : wait_for(self, CHANGE, least ? deadline(self, duration) : AT_ONCE, 0, count ? 0 : -EINTR);
   if (result || !count) return result;
   if (!write_memory(self, to, context->events.bytes, count * sizeof(struct io_event))) return -EFAULT;
   remove_bytes(&context->events, 0, count * sizeof(struct io_event));

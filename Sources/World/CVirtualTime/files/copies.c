@@ -1,5 +1,6 @@
 // The calls that copy from one descriptor to another. Either side may be a socket of the simulated network or a file on the
-// simulated disk, so the host copies the bytes itself: it looks at the source, writes what fits, and then takes that from the source.
+// simulated disk, so the host copies the bytes itself: it looks at the source, writes what fits, and then takes that from the
+// source.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -36,8 +37,12 @@ static int64_t read_side(thread *self, side source, size_t count, bool takes) {
     show_events(machine, source.file);
     return MIN(result, (int64_t)count);
   }
-  if (S_ISSOCK(source.file->status.st_mode)) return result_of(recv(copy, machine->scratch, count, MSG_DONTWAIT | (takes ? 0 : MSG_PEEK)));
-  if (is_pipe(source)) return takes ? result_of(read(copy, machine->scratch, count)) : peek_at_pipe(copy, machine->scratch, count);
+  if (S_ISSOCK(source.file->status.st_mode)) {
+    return result_of(recv(copy, machine->scratch, count, MSG_DONTWAIT | (takes ? 0 : MSG_PEEK)));
+  }
+  if (is_pipe(source)) {
+    return takes ? result_of(read(copy, machine->scratch, count)) : peek_at_pipe(copy, machine->scratch, count);
+  }
   if (!takes) return result_of(pread(copy, machine->scratch, count, source.offset_at ? source.offset : lseek(copy, 0, SEEK_CUR)));
   note_access(machine, source.file->inode);
   return source.offset_at ? 0 : result_of(lseek(copy, count, SEEK_CUR));
@@ -54,7 +59,8 @@ static int64_t write_side(thread *self, side target, size_t count) {
   }
   int64_t result;
   if (file->inode->socket) {
-    result = ask_network(machine, file->inode->socket, VT_SEND, &(vt_socket_call){.bytes = machine->scratch, .count = count, .time_to_live = 64});
+    result = ask_network(
+      machine, file->inode->socket, VT_SEND, &(vt_socket_call){.bytes = machine->scratch, .count = count, .time_to_live = 64});
     show_events(machine, file);
   } else {
     int flags = fcntl(file->copy, F_GETFL);
@@ -135,14 +141,19 @@ HANDLER(copy_file_range, int from, pointer from_offset, int to, pointer to_offse
 HANDLER(splice, int from, pointer from_offset, int to, pointer to_offset, size_t count, unsigned flags) {
   SCOPED_FILE source = borrow(self, from), target = borrow(self, to);
   if (source.error || target.error) return -EBADF;
-  if (flags > 15 || source.inode == target.inode || (!S_ISFIFO(source.status.st_mode) && !S_ISFIFO(target.status.st_mode))) return -EINVAL;
-  return copy_bytes(self, (side){&source, from_offset, 0}, (side){&target, to_offset, 0}, count, !(flags & SPLICE_F_NONBLOCK), true);
+  if (flags > 15 || source.inode == target.inode || (!S_ISFIFO(source.status.st_mode) && !S_ISFIFO(target.status.st_mode))) {
+    return -EINVAL;
+  }
+  return copy_bytes(
+    self, (side){&source, from_offset, 0}, (side){&target, to_offset, 0}, count, !(flags & SPLICE_F_NONBLOCK), true);
 }
 
 HANDLER(tee, int from, int to, size_t count, unsigned flags) {
   SCOPED_FILE source = borrow(self, from), target = borrow(self, to);
   if (source.error || target.error) return -EBADF;
-  if (flags > 15 || source.inode == target.inode || !S_ISFIFO(source.status.st_mode) || !S_ISFIFO(target.status.st_mode)) return -EINVAL;
+  if (flags > 15 || source.inode == target.inode || !S_ISFIFO(source.status.st_mode) || !S_ISFIFO(target.status.st_mode)) {
+    return -EINVAL;
+  }
   return copy_bytes(self, (side){&source, 0, 0}, (side){&target, 0, 0}, count, !(flags & SPLICE_F_NONBLOCK), false);
 }
 #endif

@@ -36,14 +36,18 @@ static int64_t note_write(thread *self, const open_file *file, int64_t offset, s
   // The kernel rejects the call, or it changes nothing.
   if ((flags & O_ACCMODE) == O_RDONLY || offset < 0 || !count || offset > INT64_MAX - (int64_t)count) return 0;
   // A file from `memfd_create` is memory that no measurement of processes finds.
-  if ((size_t)file->status.st_blocks * 512 > self->machine->most_memory && !file->status.st_nlink && !is_on_disk(self->machine, file)) {
+  if (
+    (size_t)file->status.st_blocks * 512 > self->machine->most_memory && !file->status.st_nlink
+    && !is_on_disk(self->machine, file)) {
     self->finding = TOO_LARGE;
     return -ENOMEM;
   }
   return note_change(self, file, offset, offset + count);
 }
 
-bool syncs_writes(const open_file *file, int file_flags) { return file_flags & (RWF_DSYNC | RWF_SYNC) || fcntl(file->copy, F_GETFL) & O_DSYNC; }
+bool syncs_writes(const open_file *file, int file_flags) {
+  return file_flags & (RWF_DSYNC | RWF_SYNC) || fcntl(file->copy, F_GETFL) & O_DSYNC;
+}
 
 int64_t write_to_file(thread *self, const open_file *file, const transfer *transfer) {
   int flags = fcntl(file->copy, F_GETFL) | (transfer->file_flags & RWF_APPEND ? O_APPEND : 0);
@@ -77,7 +81,9 @@ HANDLER(truncate, pointer path, off_t size) {
 
 HANDLER(fallocate, int descriptor, int mode, off_t offset, off_t size) {
   SCOPED_FILE file = borrow(self, descriptor);
-  if (file.error || offset < 0 || size <= 0 || offset > INT64_MAX - size || !S_ISREG(file.status.st_mode) || !is_writable(&file)) return NATIVE;
+  if (file.error || offset < 0 || size <= 0 || offset > INT64_MAX - size || !S_ISREG(file.status.st_mode) || !is_writable(&file)) {
+    return NATIVE;
+  }
   int64_t error = note_change(self, &file, offset, offset + size);
   if (error || mode & ~FALLOC_FL_KEEP_SIZE) return error ?: NATIVE;
   // Servers reserve hundreds of megabytes for their logs. A hole reads the same, and needs no memory.
@@ -92,7 +98,9 @@ HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descr
   if (flags & MAP_SHARED) {
     // The mapping can be made writable later.
     if (is_writable(&file)) file.inode->is_mapped = true;
-    if (protection & PROT_WRITE && is_on_disk(machine, &file)) note_approximation(self, "Writes to a mapped file do not change its times before msync.");
+    if (protection & PROT_WRITE && is_on_disk(machine, &file)) {
+      note_approximation(self, "Writes to a mapped file do not change its times before msync.");
+    }
     return NATIVE;
   }
   if (!has_random_instructions(self, &file)) return NATIVE;
@@ -106,7 +114,8 @@ HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descr
 pending_sync *request_sync(vt_machine *machine, const open_file *file, void *owner, void (*finish)(pending_sync *)) {
   if (file && (!S_ISREG(file->status.st_mode) || !is_on_disk(machine, file))) return NULL;
   pending_sync **link = &machine->syncs, *new = allocate(sizeof *new);
-  *new = (pending_sync){{.number = ++machine->sync_count, .changed_until = INT64_MAX}, .copy = -1, .owner = owner, .finish = finish, .notified = -1};
+  *new = (pending_sync){
+    {.number = ++machine->sync_count, .changed_until = INT64_MAX}, .copy = -1, .owner = owner, .finish = finish, .notified = -1};
   if (file) {
     // Another thread may close the program's descriptor before the caller has read the file.
     new->copy = fcntl(file->copy, F_DUPFD_CLOEXEC, 3);
@@ -156,7 +165,9 @@ int64_t wait_for_sync(thread *self, const open_file *file, int64_t result) {
 static int64_t sync_file(thread *self, int descriptor) {
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error) return file.error;
-  if (S_ISDIR(file.status.st_mode)) note_approximation(self, "The names of files are durable at once, so the sync of a folder does nothing.");
+  if (S_ISDIR(file.status.st_mode)) {
+    note_approximation(self, "The names of files are durable at once, so the sync of a folder does nothing.");
+  }
   return S_ISREG(file.status.st_mode) || S_ISDIR(file.status.st_mode) ? wait_for_sync(self, &file, 0) : -EINVAL;
 }
 

@@ -23,7 +23,8 @@ int find_file(const thread *self, int folder, const char *name, bool follows_lin
     strcpy(path + size, "/");
   }
   strcat(path, name + length);
-  struct open_how how = {.flags = O_PATH | O_CLOEXEC | (follows_links ? 0 : O_NOFOLLOW), .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+  struct open_how how = {
+    .flags = O_PATH | O_CLOEXEC | (follows_links ? 0 : O_NOFOLLOW), .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
   int file;
   // The kernel gives up on a path with `..` if any file of the real machine is renamed meanwhile.
   do { file = (int)syscall(SYS_openat2, self->machine->root, path, &how, sizeof how); } while (file < 0 && errno == EAGAIN);
@@ -44,7 +45,9 @@ typedef struct {
 static file_name named(pointer path) { return (file_name){AT_FDCWD, path, false}; }
 static file_name followed(pointer path) { return (file_name){AT_FDCWD, path, true}; }
 static file_name named_in(int folder, pointer path) { return (file_name){folder, path, false}; }
-static file_name with_flags(int folder, pointer path, int flags) { return (file_name){folder, path, !(flags & AT_SYMLINK_NOFOLLOW)}; }
+static file_name with_flags(int folder, pointer path, int flags) {
+  return (file_name){folder, path, !(flags & AT_SYMLINK_NOFOLLOW)};
+}
 
 /// The file, or the folder that has it; a null pointer if there is none.
 static inode *look_up(thread *self, file_name file, bool wants_folder) {
@@ -76,7 +79,8 @@ static int64_t create(thread *self, file_name file) {
 static int64_t change_names(thread *self, file_name linked, file_name first, file_name second) {
   // The folder of a name cannot be found once it has been renamed itself.
   inode *files[] = {
-    linked.path ? look_up(self, linked, false) : NULL, look_up(self, first, false), second.path ? look_up(self, second, false) : NULL};
+    linked.path ? look_up(self, linked, false) : NULL, look_up(self, first, false),
+    second.path ? look_up(self, second, false) : NULL};
   inode *folders[] = {look_up(self, first, true), second.path ? look_up(self, second, true) : NULL};
   int64_t result = perform(self);
   for (size_t place = 0; place < COUNT(files) && !result; place++) touch(self->machine, files[place], CHANGED);
@@ -117,7 +121,8 @@ static int64_t set_microseconds(thread *self, file_name file, pointer address) {
   struct timeval given[2];
   if (!address || !read_memory(self, address, given, sizeof given)) return set_times(self, file, NULL);
   if ((uint64_t)given[0].tv_usec >= 1000000 || (uint64_t)given[1].tv_usec >= 1000000) return -EINVAL;
-  return set_times(self, file, (struct timespec[]){{given[0].tv_sec, given[0].tv_usec * 1000}, {given[1].tv_sec, given[1].tv_usec * 1000}});
+  return set_times(
+    self, file, (struct timespec[]){{given[0].tv_sec, given[0].tv_usec * 1000}, {given[1].tv_sec, given[1].tv_usec * 1000}});
 }
 
 static const file_name none;
@@ -143,7 +148,9 @@ HANDLER(renameat, int old_folder, pointer old, int new_folder, pointer new) {
   return change_names(self, none, named_in(old_folder, old), named_in(new_folder, new));
 }
 
-HANDLER(renameat2, int old_folder, pointer old, int new_folder, pointer new) { return typed_renameat(machine, self, old_folder, old, new_folder, new); }
+HANDLER(renameat2, int old_folder, pointer old, int new_folder, pointer new) {
+  return typed_renameat(machine, self, old_folder, old, new_folder, new);
+}
 
 HANDLER(chmod, pointer path) { return change_attributes(self, followed(path)); }
 HANDLER(fchmod, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
@@ -151,7 +158,9 @@ HANDLER(fchmodat, int folder, pointer path) { return change_attributes(self, wit
 HANDLER(chown, pointer path) { return change_owner(self, followed(path)); }
 HANDLER(lchown, pointer path) { return change_owner(self, named(path)); }
 HANDLER(fchown, int descriptor) { return change_owner(self, named_in(descriptor, 0)); }
-HANDLER(fchownat, int folder, pointer path, int user, int group, int flags) { return change_owner(self, with_flags(folder, path, flags)); }
+HANDLER(fchownat, int folder, pointer path, int user, int group, int flags) {
+  return change_owner(self, with_flags(folder, path, flags));
+}
 HANDLER(setxattr, pointer path) { return change_attributes(self, followed(path)); }
 HANDLER(lsetxattr, pointer path) { return change_attributes(self, named(path)); }
 HANDLER(fsetxattr, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
@@ -203,7 +212,8 @@ static int64_t open_pipe(thread *self, file_name file, int flags, int found) {
     self->copies->fd = reopen(found, O_RDONLY);
     self->file_count = 1;
   }
-  int64_t result = reads && self->copies->fd >= 0 && !has_writer(self->copies->fd) ? -ENXIO : perform_open(self, file, flags | O_NONBLOCK, 0);
+  int64_t result =
+    reads && self->copies->fd >= 0 && !has_writer(self->copies->fd) ? -ENXIO : perform_open(self, file, flags | O_NONBLOCK, 0);
   if (result == -ENXIO) return wait_for(self, CHANGE, NEVER, 0, -ERESTARTSYS);
   SCOPED_DESCRIPTOR copy = result < 0 ? -1 : copy_descriptor(self, (int)result);
   if (copy >= 0) fcntl(copy, F_SETFL, flags);
@@ -221,7 +231,9 @@ static int64_t open_pipe_at_once(thread *self) {
   return finish_and_yield(self, result);
 }
 
-static bool is_installed(const char *name) { return (!strncmp(name, "/usr/", 5) || !strncmp(name, "/lib/", 5)) && !strstr(name, ".."); }
+static bool is_installed(const char *name) {
+  return (!strncmp(name, "/usr/", 5) || !strncmp(name, "/lib/", 5)) && !strstr(name, "..");
+}
 
 static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mode) {
   vt_machine *machine = self->machine;
@@ -254,7 +266,9 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
 }
 
 HANDLER(open, pointer path, int flags, mode_t mode) { return open_file_for(self, named(path), flags, mode); }
-HANDLER(openat, int folder, pointer path, int flags, mode_t mode) { return open_file_for(self, named_in(folder, path), flags, mode); }
+HANDLER(openat, int folder, pointer path, int flags, mode_t mode) {
+  return open_file_for(self, named_in(folder, path), flags, mode);
+}
 HANDLER(creat, pointer path, mode_t mode) { return open_file_for(self, named(path), O_CREAT | O_WRONLY | O_TRUNC, mode); }
 
 HANDLER(openat2, int folder, pointer path, pointer how_at, size_t size) {

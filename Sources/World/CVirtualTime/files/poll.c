@@ -113,7 +113,9 @@ static int64_t poll_in_thread(thread *self, timing timing) {
 static int64_t wait_for_events(thread *self, timing timing, bool are_open) {
   int64_t due = deadline(self, timing.duration);
   self->polled_signals = signals_to_read(self);
-  if (!are_open || (self->polled_signals && self->call.blocked_signals && has_interrupting_signal(self))) return let_kernel_poll(self, timing);
+  if (!are_open || (self->polled_signals && self->call.blocked_signals && has_interrupting_signal(self))) {
+    return let_kernel_poll(self, timing);
+  }
   int64_t result = self->polled_signals ? poll_in_thread(self, timing) : 0;
   if (!result && has_ready_file(self) && !self->polled_signals) return let_kernel_poll(self, timing);
   // Only the kernel can deliver a signal that the call has unblocked.
@@ -136,7 +138,9 @@ static int64_t poll_files(thread *self, pointer files, unsigned count, timing ti
   return result ?: give(self, files, self->files, count * sizeof *self->files);
 }
 
-HANDLER(poll, pointer files, unsigned count, int timeout) { return poll_files(self, files, count, in_milliseconds(2, timeout, 0)); }
+HANDLER(poll, pointer files, unsigned count, int timeout) {
+  return poll_files(self, files, count, in_milliseconds(2, timeout, 0));
+}
 
 HANDLER(ppoll, pointer files, unsigned count, pointer timeout, pointer mask, size_t mask_size) {
   if (mask && mask_size != sizeof(uint64_t)) return -EINVAL;
@@ -161,7 +165,9 @@ static int64_t select_files(thread *self, int limit, const pointer sets[3], timi
     new_files(self, limit);
     for (int descriptor = 0; descriptor < limit; descriptor++) {
       short wanted = 0;
-      for (int kind = 0; kind < 3; kind++) wanted |= bits.bytes[kind * size + descriptor / 8] >> descriptor % 8 & 1 ? events[kind] : 0;
+      for (int kind = 0; kind < 3; kind++) {
+        wanted |= bits.bytes[kind * size + descriptor / 8] >> descriptor % 8 & 1 ? events[kind] : 0;
+      }
       if (wanted) self->files[count++] = (struct pollfd){.fd = descriptor, .events = wanted};
     }
     are_open = copy_files(self, count);
@@ -179,7 +185,9 @@ HANDLER(select, int limit, pointer readable, pointer writable, pointer exception
   struct timeval time = {0};
   if (timeout && !read_memory(self, timeout, &time, sizeof time)) return -EFAULT;
   // Only this call accepts a million microseconds or more.
-  if (time.tv_usec >= 1000000 && time.tv_sec < INT32_MAX) time = (struct timeval){time.tv_sec + time.tv_usec / 1000000, time.tv_usec % 1000000};
+  if (time.tv_usec >= 1000000 && time.tv_sec < INT32_MAX) {
+    time = (struct timeval){time.tv_sec + time.tv_usec / 1000000, time.tv_usec % 1000000};
+  }
   timing timing = {timeout ? from_timeval(time) : NEVER, 4, REMAINING_TIMEVAL, 0};
   return select_files(self, limit, (pointer[]){readable, writable, exceptional}, timing);
 }
@@ -189,7 +197,8 @@ HANDLER(pselect6, int limit, pointer readable, pointer writable, pointer excepti
   if (mask_and_size && !read_memory(self, mask_and_size, mask, sizeof mask)) return -EFAULT;
   if (mask[0] && mask[1] != sizeof(uint64_t)) return -EINVAL;
   self->call.blocked_signals = mask[0];
-  return select_files(self, limit, (pointer[]){readable, writable, exceptional}, (timing){read_timespec(self, timeout), 4, REMAINING_TIMESPEC, 5});
+  return select_files(
+    self, limit, (pointer[]){readable, writable, exceptional}, (timing){read_timespec(self, timeout), 4, REMAINING_TIMESPEC, 5});
 }
 
 static int64_t wait_for_epoll(thread *self, int descriptor, int most_events, pointer mask, timing timing) {

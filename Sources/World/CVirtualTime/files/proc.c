@@ -1,5 +1,5 @@
-// The files in `/proc`. The real file system is mounted, so that it has the right processes and links. The host answers the reads,
-// and takes from the real text only what is the same on every real machine.
+// The files in `/proc`. The real file system is mounted, so that it has the right processes and links. The host answers the
+// reads, and takes from the real text only what is the same on every real machine.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -29,18 +29,23 @@ static char state_of(const query *query) {
   return subject->waits == READY || subject->waits == NAP || subject->waits == SPIN ? 'R' : subject->waits == SYNC ? 'D' : 'S';
 }
 
-static void note_memory(const query *query) { note_approximation(query->reader, "Each process seems to have 64 MiB of memory, and the machine 8 GiB."); }
+static void note_memory(const query *query) {
+  note_approximation(query->reader, "Each process seems to have 64 MiB of memory, and the machine 8 GiB.");
+}
 
 static void describe_stat(const query *query, buffer *text) {
   const char *name_end = strrchr(query->real, ')');
   int parent, group, session, terminal, foreground, threads;
   if (!name_end) return;
-  sscanf(name_end, ") %*c %d %d %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d", &parent, &group, &session, &terminal, &foreground, &threads);
+  sscanf(
+    name_end, ") %*c %d %d %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d", &parent, &group, &session, &terminal,
+    &foreground, &threads);
   const process *process = query->subject ? query->subject->process : &(struct process){0};
   int64_t time = query->subject && query->is_thread ? query->subject->processor_time : process->processor_time;
   append(text, query->real, name_end - query->real);
   print(text, ") %c %d %d %d %d %d 4194304 0 0 0 0", state_of(query), parent, group, session, terminal, foreground);
-  print(text, " %lld 0 %lld 0 %d %d %d 0", time / TICK, process->children_time / TICK, 20 + process->nice, process->nice, threads);
+  print(
+    text, " %lld 0 %lld 0 %d %d %d 0", time / TICK, process->children_time / TICK, 20 + process->nice, process->nice, threads);
   print(text, " %lld %d %d %lu", process->started / TICK, ADDRESSES << 10, RESIDENT / 4, RLIM_INFINITY);
   print(text, " 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n");
   note_memory(query);
@@ -57,7 +62,11 @@ static void copy_lines(const query *query, buffer *text, const char *const *name
 
 static void describe_status(const query *query, buffer *text) {
   char state = state_of(query);
-  const char *word = state == 'R' ? "running" : state == 'S' ? "sleeping" : state == 'D' ? "disk sleep" : state == 'T' ? "stopped" : "zombie";
+  const char *word = state == 'R' ? "running"
+    : state == 'S'                ? "sleeping"
+    : state == 'D'                ? "disk sleep"
+    : state == 'T'                ? "stopped"
+                                  : "zombie";
   append(text, query->real, strcspn(query->real, "\n"));
   print(text, "\nUmask:\t%04lo\nState:\t%c (%s)\n", find_field(query->real, "Umask:", 8), state, word);
   copy_lines(query, text, (const char *[]){"Tgid", "Ngid", "Pid", "PPid", NULL});
@@ -110,11 +119,15 @@ static void describe_maps(const query *query, buffer *text) {
     int length = 0;
     // `sscanf` would measure the whole text for each line.
     memcpy(fields, line, MIN((size_t)(end - line), sizeof fields - 1));
-    if (sscanf(fields, "%lx-%lx %4s %lx %x:%x %lu %n", &from, &until, access, &offset, &high, &low, &number, &length) < 7) continue;
+    if (sscanf(fields, "%lx-%lx %4s %lx %x:%x %lu %n", &from, &until, access, &offset, &high, &low, &number, &length) < 7) {
+      continue;
+    }
     if (is_in_clock_page(from)) continue;
     dev_t device = number ? shown_device(machine, makedev(high, low)) : 0;
     number = number ? shown_inode(machine, makedev(high, low), number) : 0;
-    snprintf(fields, sizeof fields, "%08lx-%08lx %s %08lx %02x:%02x %lu ", from, until, access, offset, major(device), minor(device), number);
+    snprintf(
+      fields, sizeof fields, "%08lx-%08lx %s %08lx %02x:%02x %lu ", from, until, access, offset, major(device), minor(device),
+      number);
     print(text, "%-*s%.*s\n", line + length < end ? 73 : 0, fields, (int)(end - line - length), line + length);
   }
 }
@@ -124,8 +137,12 @@ static void describe_maps(const query *query, buffer *text) {
 static void describe_processor_time(const query *query, buffer *text) {
   const vt_machine *machine = query->reader->machine;
   int64_t up = uptime(machine), busy = MIN(machine->processor_time, up);
-  for (int line = 0; line < 2; line++) print(text, "%s %lld 0 0 %lld 0 0 0 0 0 0\n", line ? "cpu0" : "cpu ", busy / TICK, (up - busy) / TICK);
-  print(text, "intr 0\nctxt 0\nbtime %lld\nprocesses %d\nprocs_running 1\nprocs_blocked 0\n", (machine->wall - up) / SECOND, machine->last_shown_tid);
+  for (int line = 0; line < 2; line++) {
+    print(text, "%s %lld 0 0 %lld 0 0 0 0 0 0\n", line ? "cpu0" : "cpu ", busy / TICK, (up - busy) / TICK);
+  }
+  print(
+    text, "intr 0\nctxt 0\nbtime %lld\nprocesses %d\nprocs_running 1\nprocs_blocked 0\n", (machine->wall - up) / SECOND,
+    machine->last_shown_tid);
 }
 
 static void describe_uptime(const query *query, buffer *text) {
@@ -140,14 +157,18 @@ static void describe_load(const query *query, buffer *text) {
 
 static void describe_memory(const query *query, buffer *text) {
   print(text, "MemTotal:        8388608 kB\nMemFree:         4194304 kB\nMemAvailable:    4194304 kB\n");
-  const char *const unused[] = {"Buffers", "Cached", "SwapCached", "Active", "Inactive", "SwapTotal", "SwapFree", "Dirty", "Shmem", "Slab", "SReclaimable"};
-  for (size_t place = 0; place < COUNT(unused); place++) print(text, "%s:%*d kB\n", unused[place], 23 - (int)strlen(unused[place]), 0);
+  const char *const unused[] = {"Buffers",  "Cached", "SwapCached", "Active", "Inactive",    "SwapTotal",
+                                "SwapFree", "Dirty",  "Shmem",      "Slab",   "SReclaimable"};
+  for (size_t place = 0; place < COUNT(unused); place++) {
+    print(text, "%s:%*d kB\n", unused[place], 23 - (int)strlen(unused[place]), 0);
+  }
   print(text, "HugePages_Total:       0\nHugePages_Free:        0\nHugepagesize:       2048 kB\n");
   note_memory(query);
 }
 
 static void print_identifier(buffer *text, uint64_t high, uint64_t low) {
-  print(text, "%08lx-%04lx-4%03lx-8%03lx-%012lx\n", high >> 32, high >> 16 & 0xFFFF, high & 0xFFF, low >> 52, low & 0xFFFFFFFFFFFF);
+  print(
+    text, "%08lx-%04lx-4%03lx-8%03lx-%012lx\n", high >> 32, high >> 16 & 0xFFFF, high & 0xFFF, low >> 52, low & 0xFFFFFFFFFFFF);
 }
 
 static void describe_random(const query *query, buffer *text) {
@@ -166,28 +187,65 @@ static const struct {
   const char *name, *text;
   void (*describe)(const query *, buffer *);
 } files[] = {
-  {"*/cmdline"}, {"*/comm"}, {"*/environ"}, {"*/auxv"}, {"*/children"}, {"*/mem"}, {"sys/kernel/hostname"},
-  {"*/stat", NULL, describe_stat}, {"*/status", NULL, describe_status}, {"*/statm", NULL, describe_statm},
-  {"*/limits", NULL, describe_limits}, {"*/maps", NULL, describe_maps}, {"stat", NULL, describe_processor_time},
-  {"uptime", NULL, describe_uptime}, {"loadavg", NULL, describe_load}, {"meminfo", NULL, describe_memory},
-  {"sys/kernel/random/uuid", NULL, describe_random}, {"sys/kernel/random/boot_id", NULL, describe_boot},
+  {"*/cmdline"},
+  {"*/comm"},
+  {"*/environ"},
+  {"*/auxv"},
+  {"*/children"},
+  {"*/mem"},
+  {"sys/kernel/hostname"},
+  {"*/stat", NULL, describe_stat},
+  {"*/status", NULL, describe_status},
+  {"*/statm", NULL, describe_statm},
+  {"*/limits", NULL, describe_limits},
+  {"*/maps", NULL, describe_maps},
+  {"stat", NULL, describe_processor_time},
+  {"uptime", NULL, describe_uptime},
+  {"loadavg", NULL, describe_load},
+  {"meminfo", NULL, describe_memory},
+  {"sys/kernel/random/uuid", NULL, describe_random},
+  {"sys/kernel/random/boot_id", NULL, describe_boot},
   {"*/mounts", "/dev/sda2 / ext4 rw 0 0\nproc /proc proc rw 0 0\n"},
   {"*/mountinfo", "1 1 8:2 / / rw - ext4 /dev/sda2 rw\n2 1 0:4 / /proc rw - proc proc rw\n"},
-  {"*/attr/current", "unconfined\n"}, {"*/cgroup", "0::/\n"}, {"*/oom_score_adj", "0\n"}, {"*/oom_score", "0\n"}, {"*/wchan", "0"}, {"*/loginuid", "4294967295"},
+  {"*/attr/current", "unconfined\n"},
+  {"*/cgroup", "0::/\n"},
+  {"*/oom_score_adj", "0\n"},
+  {"*/oom_score", "0\n"},
+  {"*/wchan", "0"},
+  {"*/loginuid", "4294967295"},
   {"cpuinfo", "processor\t: 0\nmodel name\t: x86-64\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: sse sse2\n\n"},
-  {"version", "Linux version " RELEASE " #1 SMP\n"}, {"cmdline", "root=/dev/sda2\n"}, {"filesystems", "\text4\nnodev\tproc\n"},
-  {"swaps", "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n"}, {"modules", ""},
+  {"version", "Linux version " RELEASE " #1 SMP\n"},
+  {"cmdline", "root=/dev/sda2\n"},
+  {"filesystems", "\text4\nnodev\tproc\n"},
+  {"swaps", "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n"},
+  {"modules", ""},
   {"cgroups", "#subsys_name\thierarchy\tnum_cgroups\tenabled\n"},
-  {"tty/drivers", "/dev/tty /dev/tty 5 0 system:/dev/tty\n/dev/ptmx /dev/ptmx 5 2 system\npty_slave /dev/pts 136 0-1048575 pty:slave\n"},
-  {"sys/crypto/fips_enabled", "0\n"}, {"sys/fs/aio-max-nr", "65536\n"}, {"sys/fs/file-max", "9223372036854775807\n"},
-  {"sys/fs/nr_open", "1048576\n"}, {"sys/fs/pipe-max-size", "1048576\n"}, {"sys/kernel/cap_last_cap", "40\n"},
-  {"sys/kernel/core_pattern", "core\n"}, {"sys/kernel/ngroups_max", "65536\n"}, {"sys/kernel/osrelease", RELEASE "\n"},
-  {"sys/kernel/ostype", "Linux\n"}, {"sys/kernel/pid_max", "4194304\n"}, {"sys/kernel/threads-max", "65536\n"},
-  {"sys/kernel/random/entropy_avail", "256\n"}, {"sys/net/core/somaxconn", "4096\n"},
-  {"sys/net/ipv4/ip_local_port_range", "32768\t60999\n"}, {"sys/net/ipv4/ip_forward", "0\n"},
-  {"sys/net/ipv4/tcp_fastopen", "0\n"}, {"sys/net/ipv4/tcp_keepalive_time", "7200\n"}, {"sys/net/ipv6/bindv6only", "0\n"},
-  {"sys/vm/max_map_count", "65530\n"}, {"sys/vm/overcommit_memory", "1\n"}, {"sys/vm/swappiness", "60\n"},
-  {"sys/vm/min_free_kbytes", "65536\n"}, {"sys/vm/mmap_min_addr", "65536\n"},
+  {"tty/drivers",
+   "/dev/tty /dev/tty 5 0 system:/dev/tty\n/dev/ptmx /dev/ptmx 5 2 system\npty_slave /dev/pts 136 0-1048575 pty:slave\n"},
+  {"sys/crypto/fips_enabled", "0\n"},
+  {"sys/fs/aio-max-nr", "65536\n"},
+  {"sys/fs/file-max", "9223372036854775807\n"},
+  {"sys/fs/nr_open", "1048576\n"},
+  {"sys/fs/pipe-max-size", "1048576\n"},
+  {"sys/kernel/cap_last_cap", "40\n"},
+  {"sys/kernel/core_pattern", "core\n"},
+  {"sys/kernel/ngroups_max", "65536\n"},
+  {"sys/kernel/osrelease", RELEASE "\n"},
+  {"sys/kernel/ostype", "Linux\n"},
+  {"sys/kernel/pid_max", "4194304\n"},
+  {"sys/kernel/threads-max", "65536\n"},
+  {"sys/kernel/random/entropy_avail", "256\n"},
+  {"sys/net/core/somaxconn", "4096\n"},
+  {"sys/net/ipv4/ip_local_port_range", "32768\t60999\n"},
+  {"sys/net/ipv4/ip_forward", "0\n"},
+  {"sys/net/ipv4/tcp_fastopen", "0\n"},
+  {"sys/net/ipv4/tcp_keepalive_time", "7200\n"},
+  {"sys/net/ipv6/bindv6only", "0\n"},
+  {"sys/vm/max_map_count", "65530\n"},
+  {"sys/vm/overcommit_memory", "1\n"},
+  {"sys/vm/swappiness", "60\n"},
+  {"sys/vm/min_free_kbytes", "65536\n"},
+  {"sys/vm/mmap_min_addr", "65536\n"},
 };
 
 static void read_real_text(const open_file *file, buffer *text) {
@@ -239,7 +297,8 @@ int64_t read_from_proc(thread *self, const open_file *file, const transfer *tran
   SCOPED_BUFFER text = {0};
   off_t position = lseek(file->copy, 0, SEEK_CUR);
   if (position < 0 || !describe(self, file, &text)) return NATIVE;
-  size_t offset = MIN((size_t)(transfer->offset < 0 ? position : transfer->offset), text.count), count = MIN(text.count - offset, transfer->data->size);
+  size_t offset = MIN((size_t)(transfer->offset < 0 ? position : transfer->offset), text.count);
+  size_t count = MIN(text.count - offset, transfer->data->size);
   if (!count) return 0;
   if (transfer->offset < 0) lseek(file->copy, offset + count, SEEK_SET);
   return write_buffers(self, transfer->data, text.bytes + offset, count) ? (int64_t)count : -EFAULT;

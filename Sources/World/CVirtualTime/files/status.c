@@ -34,7 +34,9 @@ void note_access(vt_machine *machine, inode *file) {
 uint64_t shown_inode(vt_machine *machine, dev_t device, ino_t number) {
   inode *file = find_inode(machine, device, number);
   // The kernel may forget a file in `/proc`, and give it another number. That must not change the numbers of other files.
-  if (!file->shown_number) file->shown_number = device == machine->proc_device ? ++machine->shown_proc_inodes : ++machine->shown_inodes;
+  if (!file->shown_number) {
+    file->shown_number = device == machine->proc_device ? ++machine->shown_proc_inodes : ++machine->shown_inodes;
+  }
   return file->shown_number;
 }
 
@@ -62,8 +64,8 @@ static struct timespec hide_machine(const thread *self, struct stat *status, int
   vt_machine *machine = self->machine;
   dev_t device = status->st_dev;
   inode *file = find_inode(machine, device, status->st_ino);
-  bool is_mounted = !is_own_device(machine, device) && status->st_nlink && !S_ISSOCK(status->st_mode) && !S_ISFIFO(status->st_mode)
-    && device != machine->proc_device && device != machine->terminal_device;
+  bool is_mounted = !is_own_device(machine, device) && status->st_nlink && !S_ISSOCK(status->st_mode)
+    && !S_ISFIFO(status->st_mode) && device != machine->proc_device && device != machine->terminal_device;
   touch(machine, file, 0);
   struct timespec born = to_timespec(file->born);
   if (is_mounted && S_ISREG(status->st_mode) && is_installed(self, folder, path)) {
@@ -96,7 +98,9 @@ HANDLER(lstat, pointer path, pointer to) { return describe_file(self, AT_FDCWD, 
 HANDLER(fstat, int descriptor, pointer to) { return describe_file(self, descriptor, 0, to); }
 HANDLER(newfstatat, int folder, pointer path, pointer to) { return describe_file(self, folder, path, to); }
 
-static struct statx_timestamp stamp(struct timespec time) { return (struct statx_timestamp){.tv_sec = time.tv_sec, .tv_nsec = (uint32_t)time.tv_nsec}; }
+static struct statx_timestamp stamp(struct timespec time) {
+  return (struct statx_timestamp){.tv_sec = time.tv_sec, .tv_nsec = (uint32_t)time.tv_nsec};
+}
 
 HANDLER(statx, int folder, pointer path, int flags, unsigned mask, pointer to) {
   struct stat status;
@@ -105,11 +109,23 @@ HANDLER(statx, int folder, pointer path, int flags, unsigned mask, pointer to) {
   if (result || !read_memory(self, ARGUMENT_ROOM, &status, sizeof status)) return result;
   struct timespec born = hide_machine(self, &status, folder, path);
   struct statx extended = {
-    .stx_mask = STATX_BASIC_STATS | STATX_BTIME, .stx_blksize = (uint32_t)status.st_blksize, .stx_nlink = (uint32_t)status.st_nlink,
-    .stx_uid = status.st_uid, .stx_gid = status.st_gid, .stx_mode = (uint16_t)status.st_mode, .stx_ino = status.st_ino,
-    .stx_size = status.st_size, .stx_blocks = status.st_blocks, .stx_atime = stamp(status.st_atim), .stx_btime = stamp(born),
-    .stx_ctime = stamp(status.st_ctim), .stx_mtime = stamp(status.st_mtim), .stx_rdev_major = major(status.st_rdev),
-    .stx_rdev_minor = minor(status.st_rdev), .stx_dev_major = major(status.st_dev), .stx_dev_minor = minor(status.st_dev),
+    .stx_mask = STATX_BASIC_STATS | STATX_BTIME,
+    .stx_blksize = (uint32_t)status.st_blksize,
+    .stx_nlink = (uint32_t)status.st_nlink,
+    .stx_uid = status.st_uid,
+    .stx_gid = status.st_gid,
+    .stx_mode = (uint16_t)status.st_mode,
+    .stx_ino = status.st_ino,
+    .stx_size = status.st_size,
+    .stx_blocks = status.st_blocks,
+    .stx_atime = stamp(status.st_atim),
+    .stx_btime = stamp(born),
+    .stx_ctime = stamp(status.st_ctim),
+    .stx_mtime = stamp(status.st_mtim),
+    .stx_rdev_major = major(status.st_rdev),
+    .stx_rdev_minor = minor(status.st_rdev),
+    .stx_dev_major = major(status.st_dev),
+    .stx_dev_minor = minor(status.st_dev),
   };
   return give(self, to, &extended, sizeof extended);
 }
@@ -119,8 +135,11 @@ static int64_t describe_file_system(thread *self, pointer to) {
   int64_t result = perform(self);
   if (result || !read_memory(self, to, &real, sizeof real)) return result;
   // The flag says that the other flags are valid.
-  struct statfs shown = {.f_type = real.f_type, .f_bsize = 4096, .f_frsize = 4096, .f_namelen = 255, .f_flags = 0x20 | (real.f_flags & ST_RDONLY)};
-  if (real.f_type != PROC_SUPER_MAGIC && real.f_type != DEVPTS_SUPER_MAGIC && real.f_type != PIPEFS_MAGIC && real.f_type != SOCKFS_MAGIC) {
+  struct statfs shown = {
+    .f_type = real.f_type, .f_bsize = 4096, .f_frsize = 4096, .f_namelen = 255, .f_flags = 0x20 | (real.f_flags & ST_RDONLY)};
+  if (
+    real.f_type != PROC_SUPER_MAGIC && real.f_type != DEVPTS_SUPER_MAGIC && real.f_type != PIPEFS_MAGIC
+    && real.f_type != SOCKFS_MAGIC) {
     shown.f_type = EXT4_SUPER_MAGIC;
     shown.f_blocks = 1 << 24;
     shown.f_bfree = shown.f_bavail = self->machine->is_disk_full ? 0 : 1 << 23;
@@ -140,7 +159,9 @@ HANDLER(fstatfs, int descriptor, pointer to) { return describe_file_system(self,
 static int64_t read_link(thread *self, int folder, pointer path, pointer to, int room) {
   vt_machine *machine = self->machine;
   char name[PATH_MAX], text[ARGUMENT_ROOM_SIZE + 1] = "", kind[24];
-  if (room <= 0 || read_path(self, path, name) || (*name == '/' && strncmp(name, "/proc/", 6) && strncmp(name, "/dev/", 5))) return NATIVE;
+  if (room <= 0 || read_path(self, path, name) || (*name == '/' && strncmp(name, "/proc/", 6) && strncmp(name, "/dev/", 5))) {
+    return NATIVE;
+  }
   int64_t length = perform_as(self, SYS_readlinkat, folder, path, ARGUMENT_ROOM, ARGUMENT_ROOM_SIZE);
   if (length < 0 || !read_memory(self, ARGUMENT_ROOM, text, length)) return length;
   if (length == ARGUMENT_ROOM_SIZE) return perform(self);
@@ -158,15 +179,17 @@ HANDLER(readlink, pointer path, pointer to, int room) { return read_link(self, A
 HANDLER(readlinkat, int folder, pointer path, pointer to, int room) { return read_link(self, folder, path, to, room); }
 
 // MARK: Folders
-// A folder is listed in the order of its names, because the real order depends on the file system, and on how the folder was filled.
-// The position of its descriptor is the number of the last name that was listed. It stays valid while files come and go.
+// A folder is listed in the order of its names, because the real order depends on the file system, and on how the folder was
+// filled. The position of its descriptor is the number of the last name that was listed. It stays valid while files come and go.
 
 typedef struct {
   off_t number;
   char text[];
 } listed_name;
 
-static int compare_listed(const void *left, const void *right) { return strcmp(((const listed_name *)left)->text, ((const listed_name *)right)->text); }
+static int compare_listed(const void *left, const void *right) {
+  return strcmp(((const listed_name *)left)->text, ((const listed_name *)right)->text);
+}
 
 static off_t number_of(vt_machine *machine, const char *text) {
   listed_name *new = allocate(sizeof *new + strlen(text) + 1);
@@ -183,8 +206,12 @@ static off_t number_of(vt_machine *machine, const char *text) {
 }
 
 /// Processes and descriptors are in the order of their numbers.
-static int compare_in_proc(const struct dirent64 **one, const struct dirent64 **other) { return strverscmp((*one)->d_name, (*other)->d_name); }
-static int compare_names(const struct dirent64 **one, const struct dirent64 **other) { return strcmp((*one)->d_name, (*other)->d_name); }
+static int compare_in_proc(const struct dirent64 **one, const struct dirent64 **other) {
+  return strverscmp((*one)->d_name, (*other)->d_name);
+}
+static int compare_names(const struct dirent64 **one, const struct dirent64 **other) {
+  return strcmp((*one)->d_name, (*other)->d_name);
+}
 
 void forget_listing(vt_machine *machine) {
   while (machine->listing.count > 0) free(machine->listing.entries[--machine->listing.count]);
@@ -202,7 +229,8 @@ HANDLER(getdents64, int descriptor, pointer to, unsigned room) {
   if (!position || machine->listing.folder != folder.inode) {
     forget_listing(machine);
     machine->listing.folder = folder.inode;
-    machine->listing.count = scandirat64(folder.copy, ".", &machine->listing.entries, NULL, is_in_proc ? compare_in_proc : compare_names);
+    machine->listing.count =
+      scandirat64(folder.copy, ".", &machine->listing.entries, NULL, is_in_proc ? compare_in_proc : compare_names);
   }
   struct dirent64 **entries = machine->listing.entries;
   int count = machine->listing.count;

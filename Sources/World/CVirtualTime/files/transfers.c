@@ -31,7 +31,8 @@ static int64_t transfer_part(thread *self, const open_file *file, const transfer
   if (!call->progress && !is_indirect(self)) return perform_at_once(self, file, call->number, call->arguments);
   uint64_t descriptor = call->arguments[0], flags = transfer->flags & ~MSG_WAITFORONE;
   if (!call->progress && transfer->header) {
-    return perform_at_once(self, file, transfer->writes ? SYS_sendmsg : SYS_recvmsg, (uint64_t[6]){descriptor, transfer->header, flags});
+    return perform_at_once(
+      self, file, transfer->writes ? SYS_sendmsg : SYS_recvmsg, (uint64_t[6]){descriptor, transfer->header, flags});
   }
   const struct iovec *part = transfer->data->parts;
   while (!part->iov_len) part++;
@@ -118,7 +119,9 @@ HANDLER(inotify_init1) { return watch_for_cookies(machine); }
 static int64_t read_file(thread *self, const open_file *file, const transfer *transfer) {
   vt_machine *machine = self->machine;
   mode_t mode = file->status.st_mode;
-  if (S_ISREG(mode) && machine->network && file->status.st_dev == machine->proc_device) return read_from_proc(self, file, transfer);
+  if (S_ISREG(mode) && machine->network && file->status.st_dev == machine->proc_device) {
+    return read_from_proc(self, file, transfer);
+  }
   if (is_random_device(&file->status)) return fill_randomly(self, transfer->data);
   if (S_ISCHR(mode) && file->status.st_rdev == makedev(1, 5)) return fill_with_zeros(self, transfer->data);
   // Newer kernels call files without a name regular.
@@ -175,7 +178,8 @@ static int64_t write_file(thread *self, const open_file *file, const transfer *t
   if (error) return error;
   bool may_wait = may_wait_for(file, transfer), is_plain = !is_indirect(self) && !is_terminal(&file->status);
   bool is_short = transfer->data->size <= ATOMIC_WRITE && !transfer->name && !self->call.is_performed;
-  return is_plain && (!may_wait || (is_short && is_ready(file, POLLOUT))) ? NATIVE : transfer_in_parts(self, file, transfer, may_wait);
+  return is_plain && (!may_wait || (is_short && is_ready(file, POLLOUT))) ? NATIVE
+                                                                          : transfer_in_parts(self, file, transfer, may_wait);
 }
 
 // MARK: All calls
@@ -204,8 +208,12 @@ static int64_t transfer_several(thread *self, int descriptor, pointer vector, ui
 #define READ(...) (transfer){.writes = false, __VA_ARGS__}
 #define WRITE(...) (transfer){.writes = true, __VA_ARGS__}
 
-HANDLER(read, int descriptor, pointer bytes, size_t count) { return transfer_one(self, descriptor, bytes, count, READ(.offset = -1)); }
-HANDLER(write, int descriptor, pointer bytes, size_t count) { return transfer_one(self, descriptor, bytes, count, WRITE(.offset = -1)); }
+HANDLER(read, int descriptor, pointer bytes, size_t count) {
+  return transfer_one(self, descriptor, bytes, count, READ(.offset = -1));
+}
+HANDLER(write, int descriptor, pointer bytes, size_t count) {
+  return transfer_one(self, descriptor, bytes, count, WRITE(.offset = -1));
+}
 
 HANDLER(pread64, int descriptor, pointer bytes, size_t count, off_t offset) {
   return offset < 0 ? -EINVAL : transfer_one(self, descriptor, bytes, count, READ(.offset = offset));
@@ -215,8 +223,12 @@ HANDLER(pwrite64, int descriptor, pointer bytes, size_t count, off_t offset) {
   return offset < 0 ? -EINVAL : transfer_one(self, descriptor, bytes, count, WRITE(.offset = offset));
 }
 
-HANDLER(readv, int descriptor, pointer vector, uint64_t count) { return transfer_several(self, descriptor, vector, count, READ(.offset = -1)); }
-HANDLER(writev, int descriptor, pointer vector, uint64_t count) { return transfer_several(self, descriptor, vector, count, WRITE(.offset = -1)); }
+HANDLER(readv, int descriptor, pointer vector, uint64_t count) {
+  return transfer_several(self, descriptor, vector, count, READ(.offset = -1));
+}
+HANDLER(writev, int descriptor, pointer vector, uint64_t count) {
+  return transfer_several(self, descriptor, vector, count, WRITE(.offset = -1));
+}
 
 HANDLER(preadv, int descriptor, pointer vector, uint64_t count, off_t offset) {
   return offset < 0 ? -EINVAL : transfer_several(self, descriptor, vector, count, READ(.offset = offset));
@@ -247,11 +259,13 @@ HANDLER(vmsplice, int descriptor, pointer vector, uint64_t count, unsigned flags
 }
 
 HANDLER(sendto, int descriptor, pointer bytes, size_t count, int flags, pointer name, socklen_t size) {
-  return transfer_one(self, descriptor, bytes, count, WRITE(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size = size));
+  return transfer_one(
+    self, descriptor, bytes, count, WRITE(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size = size));
 }
 
 HANDLER(recvfrom, int descriptor, pointer bytes, size_t count, int flags, pointer name, pointer size) {
-  return transfer_one(self, descriptor, bytes, count, READ(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size_at = size));
+  return transfer_one(
+    self, descriptor, bytes, count, READ(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size_at = size));
 }
 
 static int64_t transfer_message(thread *self, int descriptor, bool writes, pointer header_at, int flags) {
@@ -287,6 +301,10 @@ static int64_t transfer_messages(thread *self, int descriptor, bool writes, poin
   return done;
 }
 
-HANDLER(sendmmsg, int descriptor, pointer headers, unsigned count, int flags) { return transfer_messages(self, descriptor, true, headers, count, flags); }
-HANDLER(recvmmsg, int descriptor, pointer headers, unsigned count, int flags) { return transfer_messages(self, descriptor, false, headers, count, flags); }
+HANDLER(sendmmsg, int descriptor, pointer headers, unsigned count, int flags) {
+  return transfer_messages(self, descriptor, true, headers, count, flags);
+}
+HANDLER(recvmmsg, int descriptor, pointer headers, unsigned count, int flags) {
+  return transfer_messages(self, descriptor, false, headers, count, flags);
+}
 #endif

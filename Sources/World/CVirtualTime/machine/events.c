@@ -109,7 +109,9 @@ static bool is_too_busy(thread *self) {
 }
 
 /// Counts a stop that does not happen on all real machines or with all options, and therefore must not let time pass.
-static bool goes_on_silently(thread *self) { return ++self->silent_stops < MOST_SILENT_STOPS || end_for_limit(self, VT_COMPUTED); }
+static bool goes_on_silently(thread *self) {
+  return ++self->silent_stops < MOST_SILENT_STOPS || end_for_limit(self, VT_COMPUTED);
+}
 
 // MARK: Signals
 

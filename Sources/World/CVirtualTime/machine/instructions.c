@@ -44,7 +44,9 @@ static const unsigned char *bytes_at(const elf_file *file, uint64_t address, siz
   for (const Elf64_Phdr *each = file->segments; each < file->segments + file->segment_count; each++) {
     uint64_t within = address - each->p_vaddr;
     if (each->p_type != PT_LOAD || within > each->p_filesz || size > each->p_filesz - within) continue;
-    if (each->p_offset <= file->size && each->p_filesz <= file->size - each->p_offset) return file->bytes + each->p_offset + within;
+    if (each->p_offset <= file->size && each->p_filesz <= file->size - each->p_offset) {
+      return file->bytes + each->p_offset + within;
+    }
   }
   return NULL;
 }
@@ -91,7 +93,9 @@ static bool is_instruction(const elf_file *file, uint64_t function, uint64_t add
 }
 
 /// Code that has taken a random number looks at the carry flag, which says whether it got one.
-static bool tests_carry(const unsigned char *code) { return (code[0] & 0xFE) == 0x72 || (code[0] == 0x0F && (code[1] & 0xEE) == 0x82); }
+static bool tests_carry(const unsigned char *code) {
+  return (code[0] & 0xFE) == 0x72 || (code[0] == 0x0F && (code[1] & 0xEE) == 0x82);
+}
 
 static void scan_segment(const elf_file *file, const Elf64_Phdr *segment, scanned_file *found) {
   const unsigned char *start = bytes_at(file, segment->p_vaddr, segment->p_filesz);
@@ -152,7 +156,8 @@ static const scanned_file *find_and_name_sites(const thread *self, int descripto
   const scanned_file *found = find_sites(descriptor, status);
   char path[PATH_MAX];
   if (found->has_others) {
-    note_approximation(self, "%.200s may execute rdrand or rdseed, whose numbers would not follow the seed.", path_of(descriptor, path));
+    note_approximation(
+      self, "%.200s may execute rdrand or rdseed, whose numbers would not follow the seed.", path_of(descriptor, path));
   }
   return found;
 }
@@ -174,7 +179,9 @@ void patch_mapping(thread *self, const open_file *file, pointer start, uint64_t 
   buffer sites = find_sites(file->copy, &file->status)->sites;
   for (size_t place = 0; place < ELEMENT_COUNT(site, sites); place++) {
     uint64_t within = ELEMENTS(site, sites)[place].offset - offset;
-    if (within < size && !patch_memory(self, start + within, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) vt_fail("replacing rdrand");
+    if (within < size && !patch_memory(self, start + within, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) {
+      vt_fail("replacing rdrand");
+    }
   }
 }
 

@@ -65,7 +65,9 @@ static const char *make_root(const vt_settings *settings) {
   if (chmod(settings->folder + 1, 0700)) return "protecting the working folder";
   // Programs name their threads by writing there. It has to be read-only if the real one is.
   const int flags = MS_NOSUID | MS_NODEV | MS_NOEXEC;
-  if (mkdir("proc", 0755) || (mount("proc", "proc", "proc", flags, NULL) && mount("proc", "proc", "proc", flags | MS_RDONLY, NULL))) {
+  if (
+    mkdir("proc", 0755)
+    || (mount("proc", "proc", "proc", flags, NULL) && mount("proc", "proc", "proc", flags | MS_RDONLY, NULL))) {
     return "mounting /proc";
   }
   // Programs cannot have pseudo-terminals if this fails.

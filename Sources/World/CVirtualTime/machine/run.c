@@ -50,7 +50,9 @@ bool looks_too_often(thread *self, int weight) {
 
 int64_t wait_for(thread *self, wait_kind kind, int64_t due, int64_t at_timeout, int64_t at_signal) {
   // Event loops try their sockets many times between two waits.
-  if (due <= self->machine->monotonic) return looks_too_often(self, kind == SOCKET ? 2 : kind == FILES ? 50 : 10) ? WAITS : at_timeout;
+  if (due <= self->machine->monotonic) {
+    return looks_too_often(self, kind == SOCKET ? 2 : kind == FILES ? 50 : 10) ? WAITS : at_timeout;
+  }
   if (self->call.is_interrupted) return at_signal;
   self->call.has_waited = true;
   block(self, kind, due);

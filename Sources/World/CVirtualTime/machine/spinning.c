@@ -83,7 +83,9 @@ typedef struct {
 
 static void add_hash(buffer *hashes, pointer address, const uint64_t *words, size_t size) {
   page_hash page = {address, 0};
-  for (size_t place = 0; place < size / 8; place++) page.hash = (page.hash << 7 | page.hash >> 57) * 0x9E3779B97F4A7C15 + words[place];
+  for (size_t place = 0; place < size / 8; place++) {
+    page.hash = (page.hash << 7 | page.hash >> 57) * 0x9E3779B97F4A7C15 + words[place];
+  }
   append(hashes, &page, sizeof page);
 }
 
@@ -135,7 +137,9 @@ typedef struct {
 /// Finds the words that a round changes. Returns false if any of them is no counter.
 static bool find_counters(thread *self, loop loop, buffer *counters) {
   SCOPED_BUFFER before = {0}, after = {0}, addresses = {0};
-  if (!hash_state(self, &before) || !runs_round(self, loop) || !hash_state(self, &after) || before.count != after.count) return false;
+  if (!hash_state(self, &before) || !runs_round(self, loop) || !hash_state(self, &after) || before.count != after.count) {
+    return false;
+  }
   for (size_t place = 0; place < ELEMENT_COUNT(page_hash, before); place++) {
     const page_hash *old = &ELEMENTS(page_hash, before)[place];
     if (memcmp(old, &ELEMENTS(page_hash, after)[place], sizeof *old)) append(&addresses, &old->address, sizeof old->address);
@@ -208,7 +212,8 @@ static int find_loop(thread *self) {
   memcpy(end, steps.bytes, lowest * sizeof now);
   loop loop = {ELEMENTS(registers, steps) + lowest, length};
   if (!take_steps(self, lowest, &now) || compare(now, loop.steps[0]) || !find_counters(self, loop, &counters)) return 0;
-  return !counters.count || advance_counters(self, loop, ELEMENTS(counter, counters), ELEMENT_COUNT(counter, counters)) ? length : 0;
+  return !counters.count || advance_counters(self, loop, ELEMENTS(counter, counters), ELEMENT_COUNT(counter, counters)) ? length
+                                                                                                                        : 0;
 }
 
 /// Returns the length of the thread's loop if another round leads to the same registers.

@@ -213,7 +213,8 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
     .booted = -FIRST_UPTIME, .root = -1, .listener = -1, .hangups = epoll_create1(EPOLL_CLOEXEC), .scratch = allocate(MOST_BYTES),
     .launch = mmap(NULL, sizeof(struct launch), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0),
   };
-  bool has_room = machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->folder, "%s/", settings->folder) > 0;
+  bool has_room =
+    machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->folder, "%s/", settings->folder) > 0;
   if (!has_room) vt_fail("creating a machine");
   reset_addresses(machine);
   start_watching(machine);
@@ -342,7 +343,9 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   };
   machine->programs = program;
   // Above all real numbers, so that the two can be told apart. Nodes have different ones.
-  if (!machine->network && !machine->last_shown_tid) machine->last_shown_tid = 4999999 + (pid_t)(next_random(program) % 1000) * 1000;
+  if (!machine->network && !machine->last_shown_tid) {
+    machine->last_shown_tid = 4999999 + (pid_t)(next_random(program) % 1000) * 1000;
+  }
   if (!machine->wall_offset) machine->wall_offset = (int64_t)(1 + next_random(program) % 900000);
   program->first = add_process(machine, program, (pid_t)pid, NULL);
   thread *first = add_thread(machine, (pid_t)pid, program->first);

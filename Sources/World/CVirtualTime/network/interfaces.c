@@ -37,7 +37,8 @@ buffer list_sockets(vt_machine *machine) {
   for (size_t room = 64, count = room; count == room; rows.count = count * sizeof(vt_socket_row)) {
     room *= 4;
     rows.count = 0;
-    count = ask_network(machine, NULL, VT_LIST_SOCKETS, &(vt_socket_call){.bytes = extend(&rows, room * sizeof(vt_socket_row)), .count = room});
+    count = ask_network(
+      machine, NULL, VT_LIST_SOCKETS, &(vt_socket_call){.bytes = extend(&rows, room * sizeof(vt_socket_row)), .count = room});
   }
   return rows;
 }
@@ -52,7 +53,8 @@ static int64_t list_addresses(thread *self, pointer argument) {
   struct ifconf list;
   if (!read_memory(self, argument, &list, sizeof list)) return -EFAULT;
   int size = 0;
-  for (size_t place = 0; place < ELEMENT_COUNT(interface_address, self->machine->addresses); place++, size += sizeof(struct ifreq)) {
+  for (size_t place = 0; place < ELEMENT_COUNT(interface_address, self->machine->addresses);
+       place++, size += sizeof(struct ifreq)) {
     const interface_address *each = &ELEMENTS(interface_address, self->machine->addresses)[place];
     struct ifreq entry = {0};
     memcpy(entry.ifr_name, each->label, sizeof entry.ifr_name);
@@ -73,7 +75,9 @@ static int64_t describe_interface(thread *self, unsigned command, pointer argume
   if (!found.name) return -ENODEV;
   interface_address address = {0};
   for (size_t place = ELEMENT_COUNT(interface_address, *addresses); place-- > 0;) {
-    if (!strcmp(ELEMENTS(interface_address, *addresses)[place].label, request.ifr_name)) address = ELEMENTS(interface_address, *addresses)[place];
+    if (!strcmp(ELEMENTS(interface_address, *addresses)[place].label, request.ifr_name)) {
+      address = ELEMENTS(interface_address, *addresses)[place];
+    }
   }
   uint32_t host_bits = (uint32_t)(0xFFFFFFFFull >> address.prefix);
   switch (command) {
@@ -109,7 +113,9 @@ HANDLER(ioctl, int descriptor, unsigned command, pointer argument) {
     return socket->listens ? -EINVAL : give(self, argument, &count, sizeof count);
   }
   // The first ones are about the socket itself.
-  return command < SIOCADDRT ? NATIVE : command == SIOCGIFCONF ? list_addresses(self, argument) : describe_interface(self, command, argument);
+  return command < SIOCADDRT ? NATIVE
+    : command == SIOCGIFCONF ? list_addresses(self, argument)
+                             : describe_interface(self, command, argument);
 }
 
 // MARK: /proc/net
@@ -183,8 +189,12 @@ bool describe_network(const thread *self, const char *name, const char *real_tex
     print(text, "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t000000FF\t0\t0\t0\n");
   } else if (!strcmp(name, "dev")) {
     print(text, "Inter-|   Receive                                                |  Transmit\n");
-    print(text, " face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed\n");
-    for (int index = LOOPBACK_INDEX; index <= ETHERNET_INDEX; index++) print(text, "%6s: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n", interface_at(self->machine, index).name);
+    print(
+      text,
+      " face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed\n");
+    for (int index = LOOPBACK_INDEX; index <= ETHERNET_INDEX; index++) {
+      print(text, "%6s: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n", interface_at(self->machine, index).name);
+    }
     note_approximation(self, "The counters of network interfaces are 0.");
   } else {
     return false;

@@ -84,7 +84,8 @@ static bool is_too_long(const vt_machine *machine, const virtual_socket *socket,
 }
 
 static int64_t send_datagram(thread *self, const virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
-  int64_t error = transfer->name && transfer->name_size ? read_address(self, socket, transfer->name, transfer->name_size, call) : 0;
+  int64_t error =
+    transfer->name && transfer->name_size ? read_address(self, socket, transfer->name, transfer->name_size, call) : 0;
   if (error) return error;
   // A receiver on this machine may have closed its socket in this turn.
   close_sockets(self->machine);
@@ -94,7 +95,8 @@ static int64_t send_datagram(thread *self, const virtual_socket *socket, const t
   int time_to_live = is_ipv6 ? socket_option(socket, IPPROTO_IPV6, IPV6_UNICAST_HOPS)
     : socket_option(socket, IPPROTO_IP, IN_MULTICAST(peer.ip) ? IP_MULTICAST_TTL : IP_TTL);
   call->time_to_live = time_to_live < 0 ? 64 : (uint8_t)time_to_live;
-  call->type_of_service = (uint8_t)(is_ipv6 ? MAX(socket_option(socket, IPPROTO_IPV6, IPV6_TCLASS), 0) : socket_option(socket, IPPROTO_IP, IP_TOS));
+  call->type_of_service =
+    (uint8_t)(is_ipv6 ? MAX(socket_option(socket, IPPROTO_IPV6, IPV6_TCLASS), 0) : socket_option(socket, IPPROTO_IP, IP_TOS));
   error = transfer->control_size ? read_control(self, transfer, call) : 0;
   if (error) return error;
   if (is_too_long(self->machine, socket, peer.ip, call->count)) return -EMSGSIZE;
@@ -195,7 +197,8 @@ static int64_t receive_message(thread *self, virtual_socket *socket, const trans
     control control = {.socket = socket, .room = transfer->control ? transfer->control_size : 0};
     if (call->local_ip) describe_datagram(self, call, &control);
     if (control.bytes.count) write_memory(self, transfer->control, control.bytes.bytes, control.bytes.count);
-    uint64_t size_and_flags[2] = {control.bytes.count, (count < (size_t)size ? MSG_TRUNC : 0) | (control.is_cut ? MSG_CTRUNC : 0)};
+    uint64_t size_and_flags[2] = {
+      control.bytes.count, (count < (size_t)size ? MSG_TRUNC : 0) | (control.is_cut ? MSG_CTRUNC : 0)};
     write_memory(self, transfer->header + offsetof(struct msghdr, msg_controllen), size_and_flags, sizeof(size_t) + sizeof(int));
     free(control.bytes.bytes);
   }
@@ -209,8 +212,11 @@ int64_t transfer_on_socket(thread *self, const open_file *file, const transfer *
   uint64_t *progress = &self->call.progress;
   // No errors are ever queued.
   if (transfer->flags & MSG_ERRQUEUE && !transfer->writes) return -EAGAIN;
-  if (transfer->flags & (MSG_OOB | MSG_FASTOPEN)) return refuse(self, EOPNOTSUPP, "Sending or receiving with MSG_OOB or MSG_FASTOPEN");
-  bool wants_all = socket->type == SOCK_STREAM && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
+  if (transfer->flags & (MSG_OOB | MSG_FASTOPEN)) {
+    return refuse(self, EOPNOTSUPP, "Sending or receiving with MSG_OOB or MSG_FASTOPEN");
+  }
+  bool wants_all =
+    socket->type == SOCK_STREAM && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
   skip_bytes(transfer->data, *progress);
   while (true) {
     vt_socket_call call = {.bytes = self->machine->scratch, .count = MIN(transfer->data->size, MOST_BYTES)};

@@ -28,7 +28,8 @@ typedef struct {
 
 static void deliver(reply *reply) {
   if (!reply->bytes.count) return;
-  ask_network(reply->machine, reply->socket, VT_DELIVER, &(vt_socket_call){.bytes = reply->bytes.bytes, .count = reply->bytes.count});
+  ask_network(
+    reply->machine, reply->socket, VT_DELIVER, &(vt_socket_call){.bytes = reply->bytes.bytes, .count = reply->bytes.count});
   reply->bytes.count = 0;
 }
 
@@ -40,7 +41,8 @@ static void add_bytes(reply *reply, const void *bytes, size_t size) {
 static void add_message(reply *reply, int type, const void *body, size_t size) {
   if (reply->bytes.count > MOST_IN_DATAGRAM) deliver(reply);
   reply->start = reply->bytes.count;
-  struct nlmsghdr header = {0, (uint16_t)type, reply->is_dump ? NLM_F_MULTI : 0, reply->request.nlmsg_seq, reply->request.nlmsg_pid};
+  struct nlmsghdr header = {
+    0, (uint16_t)type, reply->is_dump ? NLM_F_MULTI : 0, reply->request.nlmsg_seq, reply->request.nlmsg_pid};
   add_bytes(reply, &header, sizeof header);
   add_bytes(reply, body, size);
 }
@@ -56,7 +58,8 @@ static void add_text(reply *reply, int type, const char *text) { add_attribute(r
 /// Copies an attribute of a request whose body has this size. Returns false if there is none.
 static bool find_attribute(const struct nlmsghdr *request, size_t body_size, int type, void *value, size_t room) {
   int rest = (int)request->nlmsg_len - (int)NLMSG_SPACE(body_size);
-  for (const struct rtattr *each = (const void *)((const char *)request + NLMSG_SPACE(body_size)); RTA_OK(each, rest); each = RTA_NEXT(each, rest)) {
+  for (const struct rtattr *each = (const void *)((const char *)request + NLMSG_SPACE(body_size)); RTA_OK(each, rest);
+       each = RTA_NEXT(each, rest)) {
     if (each->rta_type != type) continue;
     memcpy(value, RTA_DATA(each), MIN(RTA_PAYLOAD(each), room));
     return true;
@@ -75,7 +78,9 @@ static void add_link(reply *reply, int index) {
   interface link = interface_at(reply->machine, index);
   bool is_loopback = index == LOOPBACK_INDEX;
   const unsigned char unknown = 0, up = 6;
-  add_message(reply, RTM_NEWLINK, &(struct ifinfomsg){.ifi_type = link.type, .ifi_index = index, .ifi_flags = link.flags}, sizeof(struct ifinfomsg));
+  add_message(
+    reply, RTM_NEWLINK, &(struct ifinfomsg){.ifi_type = link.type, .ifi_index = index, .ifi_flags = link.flags},
+    sizeof(struct ifinfomsg));
   add_text(reply, IFLA_IFNAME, link.name);
   add_number(reply, IFLA_TXQLEN, 1000);
   add_attribute(reply, IFLA_OPERSTATE, is_loopback ? &unknown : &up, 1);
@@ -84,14 +89,17 @@ static void add_link(reply *reply, int index) {
   add_number(reply, IFLA_GROUP, 0);
   add_text(reply, IFLA_QDISC, "noqueue");
   add_attribute(reply, IFLA_ADDRESS, link.address, sizeof link.address);
-  add_attribute(reply, IFLA_BROADCAST, is_loopback ? (const void *)link.address : "\xFF\xFF\xFF\xFF\xFF\xFF", sizeof link.address);
+  add_attribute(
+    reply, IFLA_BROADCAST, is_loopback ? (const void *)link.address : "\xFF\xFF\xFF\xFF\xFF\xFF", sizeof link.address);
 }
 
 static int get_links(reply *reply, const struct nlmsghdr *request) {
   struct ifinfomsg body;
   char name[16] = "";
   read_body(request, &body, sizeof body);
-  int index = body.ifi_index ?: find_attribute(request, sizeof body, IFLA_IFNAME, name, sizeof name - 1) ? interface_named(name) : 0;
+  int index = body.ifi_index
+    ?: find_attribute(request, sizeof body, IFLA_IFNAME, name, sizeof name - 1) ? interface_named(name)
+                                                                                : 0;
   for (int each = LOOPBACK_INDEX; each <= ETHERNET_INDEX; each++) {
     if (reply->is_dump || each == index) add_link(reply, each);
   }
@@ -117,7 +125,9 @@ static int get_addresses(reply *reply, int family) {
     add_address(reply, RTM_NEWADDR, &ELEMENTS(interface_address, reply->machine->addresses)[place]);
   }
   if (family == AF_INET) return 0;
-  add_message(reply, RTM_NEWADDR, &(struct ifaddrmsg){AF_INET6, 128, IFA_F_PERMANENT, RT_SCOPE_HOST, LOOPBACK_INDEX}, sizeof(struct ifaddrmsg));
+  add_message(
+    reply, RTM_NEWADDR, &(struct ifaddrmsg){AF_INET6, 128, IFA_F_PERMANENT, RT_SCOPE_HOST, LOOPBACK_INDEX},
+    sizeof(struct ifaddrmsg));
   add_attribute(reply, IFA_ADDRESS, &in6addr_loopback, sizeof in6addr_loopback);
   return 0;
 }
@@ -165,8 +175,12 @@ static int change_address(reply *reply, const struct nlmsghdr *request) {
 static void add_route(reply *reply, uint32_t target, unsigned char prefix) {
   bool is_local = target == reply->machine->ip || target >> 24 == 127, is_on_link = target >> 24 == 10 || is_local;
   struct rtmsg body = {
-    .rtm_family = AF_INET, .rtm_dst_len = prefix, .rtm_table = RT_TABLE_MAIN, .rtm_protocol = prefix == 8 ? RTPROT_KERNEL : RTPROT_BOOT,
-    .rtm_scope = prefix == 8 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE, .rtm_type = is_local ? RTN_LOCAL : RTN_UNICAST,
+    .rtm_family = AF_INET,
+    .rtm_dst_len = prefix,
+    .rtm_table = RT_TABLE_MAIN,
+    .rtm_protocol = prefix == 8 ? RTPROT_KERNEL : RTPROT_BOOT,
+    .rtm_scope = prefix == 8 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE,
+    .rtm_type = is_local ? RTN_LOCAL : RTN_UNICAST,
   };
   add_message(reply, RTM_NEWROUTE, &body, sizeof body);
   add_number(reply, RTA_TABLE, RT_TABLE_MAIN);
@@ -202,8 +216,12 @@ static int get_sockets(reply *reply, const struct nlmsghdr *request) {
     bool is_wanted = (row->is_ipv6 ? AF_INET6 : AF_INET) == wanted.sdiag_family && row->protocol == wanted.sdiag_protocol;
     if (!is_wanted || !(wanted.idiag_states >> row->state & 1)) continue;
     struct inet_diag_msg body = {
-      .idiag_family = wanted.sdiag_family, .idiag_state = (uint8_t)row->state, .idiag_rqueue = row->unread, .idiag_wqueue = row->unsent,
-      .idiag_uid = USER, .idiag_inode = (uint32_t)inode_of_socket(reply->machine, row->socket),
+      .idiag_family = wanted.sdiag_family,
+      .idiag_state = (uint8_t)row->state,
+      .idiag_rqueue = row->unread,
+      .idiag_wqueue = row->unsent,
+      .idiag_uid = USER,
+      .idiag_inode = (uint32_t)inode_of_socket(reply->machine, row->socket),
       .id = {htons(row->port), htons(row->peer_port), {htonl(row->ip)}, {htonl(row->peer_ip)}, 0, {row->socket + 1}},
     };
     if (row->is_ipv6) to_ipv6(row->ip, body.id.idiag_src);
@@ -227,7 +245,9 @@ int64_t bind_netlink(const thread *self, virtual_socket *socket, uint32_t port, 
   close_sockets(self->machine);
   if (socket->port && port && port != socket->port) return -EINVAL;
   if (!socket->port && port && has_port(self->machine, socket->protocol, port)) return -EADDRINUSE;
-  if (!port) port = has_port(self->machine, socket->protocol, self->process->shown_pid) ? -4096 - socket->number : self->process->shown_pid;
+  if (!port)
+    port =
+      has_port(self->machine, socket->protocol, self->process->shown_pid) ? -4096 - socket->number : self->process->shown_pid;
   if (!socket->port) socket->port = port;
   socket->groups = groups;
   return 0;
@@ -237,7 +257,9 @@ int64_t bind_netlink(const thread *self, virtual_socket *socket, uint32_t port, 
 static int answer(reply *reply, const struct nlmsghdr *request) {
   unsigned char family;
   read_body(request, &family, 1);
-  if (reply->socket->protocol == NETLINK_SOCK_DIAG) return request->nlmsg_type == SOCK_DIAG_BY_FAMILY ? get_sockets(reply, request) : EOPNOTSUPP;
+  if (reply->socket->protocol == NETLINK_SOCK_DIAG) {
+    return request->nlmsg_type == SOCK_DIAG_BY_FAMILY ? get_sockets(reply, request) : EOPNOTSUPP;
+  }
   switch (request->nlmsg_type) {
   case RTM_GETLINK: return get_links(reply, request);
   case RTM_GETADDR: return reply->is_dump ? get_addresses(reply, family) : EOPNOTSUPP;

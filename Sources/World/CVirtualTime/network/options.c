@@ -45,7 +45,9 @@ static const option *value_of(const virtual_socket *socket, int level, int name)
 }
 
 int socket_option(const virtual_socket *socket, int level, int name) { return value_of(socket, level, name)->number; }
-int64_t socket_timeout(const virtual_socket *socket, int name) { return MAX(from_timeval(value_of(socket, SOL_SOCKET, name)->time), 0); }
+int64_t socket_timeout(const virtual_socket *socket, int name) {
+  return MAX(from_timeval(value_of(socket, SOL_SOCKET, name)->time), 0);
+}
 
 void pass_options(vt_machine *machine, const virtual_socket *socket) {
   struct linger linger = value_of(socket, SOL_SOCKET, SO_LINGER)->linger;
@@ -86,11 +88,18 @@ static void note_ignored(const thread *self, const option *new) {
     int level, name;
     const char *word;
   } ignored[] = {
-    {SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF"}, {SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF"}, {SOL_SOCKET, SO_RCVLOWAT, "SO_RCVLOWAT"},
-    {SOL_SOCKET, SO_ATTACH_FILTER, "SO_ATTACH_FILTER"}, {SOL_SOCKET, SO_BINDTODEVICE, "SO_BINDTODEVICE"},
-    {IPPROTO_TCP, TCP_CORK, "TCP_CORK"}, {IPPROTO_TCP, TCP_DEFER_ACCEPT, "TCP_DEFER_ACCEPT"}, {IPPROTO_TCP, TCP_SYNCNT, "TCP_SYNCNT"},
-    {IPPROTO_TCP, TCP_NOTSENT_LOWAT, "TCP_NOTSENT_LOWAT"}, {IPPROTO_IP, IP_RECVERR, "IP_RECVERR"},
-    {IPPROTO_IP, IP_ADD_SOURCE_MEMBERSHIP, "IP_ADD_SOURCE_MEMBERSHIP"}, {IPPROTO_IPV6, IPV6_JOIN_GROUP, "IPV6_JOIN_GROUP"},
+    {SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF"},
+    {SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF"},
+    {SOL_SOCKET, SO_RCVLOWAT, "SO_RCVLOWAT"},
+    {SOL_SOCKET, SO_ATTACH_FILTER, "SO_ATTACH_FILTER"},
+    {SOL_SOCKET, SO_BINDTODEVICE, "SO_BINDTODEVICE"},
+    {IPPROTO_TCP, TCP_CORK, "TCP_CORK"},
+    {IPPROTO_TCP, TCP_DEFER_ACCEPT, "TCP_DEFER_ACCEPT"},
+    {IPPROTO_TCP, TCP_SYNCNT, "TCP_SYNCNT"},
+    {IPPROTO_TCP, TCP_NOTSENT_LOWAT, "TCP_NOTSENT_LOWAT"},
+    {IPPROTO_IP, IP_RECVERR, "IP_RECVERR"},
+    {IPPROTO_IP, IP_ADD_SOURCE_MEMBERSHIP, "IP_ADD_SOURCE_MEMBERSHIP"},
+    {IPPROTO_IPV6, IPV6_JOIN_GROUP, "IPV6_JOIN_GROUP"},
   };
   for (size_t place = 0; place < COUNT(ignored); place++) {
     if (ignored[place].level == new->level && ignored[place].name == new->name) {
@@ -121,10 +130,14 @@ static int64_t change_membership(vt_machine *machine, virtual_socket *socket, co
 /// Returns the `errno` with which Linux rejects the value.
 static int check_value(const option *new) {
   // Most options of IP may be a single byte.
-  if (new->level == IPPROTO_IP) return new->name == IP_TTL && (new->number < -1 || !new->number || new->number > 255) ? EINVAL : 0;
+  if (new->level == IPPROTO_IP) {
+    return new->name == IP_TTL && (new->number < -1 || !new->number || new->number > 255) ? EINVAL : 0;
+  }
   bool is_general = new->level == SOL_SOCKET, is_timeout = is_general && (new->name == SO_RCVTIMEO || new->name == SO_SNDTIMEO);
   if (is_general && new->name == SO_BINDTODEVICE) return new->size && *new->bytes && !interface_named(new->bytes) ? ENODEV : 0;
-  if (new->size < (is_timeout ? sizeof new->time : is_general && new->name == SO_LINGER ? sizeof new->linger : sizeof(int))) return EINVAL;
+  if (new->size < (is_timeout ? sizeof new->time : is_general && new->name == SO_LINGER ? sizeof new->linger : sizeof(int))) {
+    return EINVAL;
+  }
   if (is_timeout && (new->time.tv_usec < 0 || new->time.tv_usec >= 1000000)) return EDOM;
   if (is_general && (new->name == SO_TYPE || new->name == SO_ERROR || new->name == SO_ACCEPTCONN)) return ENOPROTOOPT;
   bool is_keepalive = new->level == IPPROTO_TCP && new->name >= TCP_KEEPIDLE && new->name <= TCP_KEEPCNT;
@@ -150,8 +163,12 @@ HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size
   if (!read_memory(self, value, new.bytes, new.size)) return -EFAULT;
   int64_t result = change_membership(machine, socket, &new);
   if (result != NATIVE || check_value(&new)) return result != NATIVE ? result : -check_value(&new);
-  if (level == SOL_SOCKET && (name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE)) new.name = name == SO_SNDBUFFORCE ? SO_SNDBUF : SO_RCVBUF;
-  if (level == SOL_SOCKET && (new.name == SO_SNDBUF || new.name == SO_RCVBUF)) new.number = 2 * (int)MIN((unsigned)new.number, 1 << 29);
+  if (level == SOL_SOCKET && (name == SO_SNDBUFFORCE || name == SO_RCVBUFFORCE)) {
+    new.name = name == SO_SNDBUFFORCE ? SO_SNDBUF : SO_RCVBUF;
+  }
+  if (level == SOL_SOCKET && (new.name == SO_SNDBUF || new.name == SO_RCVBUF)) {
+    new.number = 2 * (int)MIN((unsigned)new.number, 1 << 29);
+  }
   if (new.size && new.size < sizeof(int)) new.size = sizeof(int);
   note_ignored(self, &new);
   option *old = (option *)find_option(ELEMENTS(option, socket->options), ELEMENT_COUNT(option, socket->options), level, new.name);

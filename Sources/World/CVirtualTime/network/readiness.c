@@ -95,7 +95,8 @@ void vt_wake_socket(vt_machine *machine, int number) {
 // MARK: Opening and closing
 
 static void keep(vt_machine *machine, virtual_socket socket) {
-  while (ELEMENT_COUNT(void *, machine->sockets) <= (size_t)socket.number) append(&machine->sockets, &(void *){NULL}, sizeof(void *));
+  while (ELEMENT_COUNT(void *, machine->sockets) <= (size_t)socket.number)
+    append(&machine->sockets, &(void *){NULL}, sizeof(void *));
   socket.inode->socket = memcpy(allocate(sizeof socket), &socket, sizeof socket);
   ELEMENTS(virtual_socket *, machine->sockets)[socket.number] = socket.inode->socket;
 }

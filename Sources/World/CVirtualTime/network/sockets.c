@@ -22,7 +22,8 @@ int64_t finish_or_wait(thread *self, const open_file *file, int64_t result, int 
   if (result != -EAGAIN && result != -EALREADY && (result != -EINPROGRESS || !may_wait)) return result;
   int64_t due = may_wait ? deadline(self, socket_timeout(socket, timeout) ?: NEVER) : AT_ONCE;
   self->call.awaited_socket = socket->number + 1;
-  return wait_for(self, SOCKET, due, may_wait && result == -EALREADY ? -EINPROGRESS : result, due == NEVER ? -ERESTARTSYS : -EINTR);
+  return wait_for(
+    self, SOCKET, due, may_wait && result == -EALREADY ? -EINPROGRESS : result, due == NEVER ? -ERESTARTSYS : -EINTR);
 }
 
 // MARK: Addresses
@@ -79,7 +80,12 @@ int64_t write_address(const thread *self, const virtual_socket *socket, const vt
   } else {
     to_ipv6(call->ip, &address.v6.sin6_addr);
   }
-  return write_name(self, &address, !call->has_address ? 0 : socket->family == AF_INET ? sizeof address.v4 : sizeof address.v6, to, size_at);
+  return write_name(
+    self, &address,
+    !call->has_address            ? 0
+      : socket->family == AF_INET ? sizeof address.v4
+                                  : sizeof address.v6,
+    to, size_at);
 }
 
 // MARK: New sockets
@@ -93,7 +99,9 @@ static int check_kind(virtual_socket *socket) {
     return socket->protocol == NETLINK_ROUTE || socket->protocol == NETLINK_SOCK_DIAG ? 0 : EPROTONOSUPPORT;
   }
   if (!is_inet(socket)) return EAFNOSUPPORT;
-  if (is_raw) return socket->family == AF_INET && socket->protocol > IPPROTO_ICMP && socket->protocol < IPPROTO_RAW ? 0 : EPROTONOSUPPORT;
+  if (is_raw) {
+    return socket->family == AF_INET && socket->protocol > IPPROTO_ICMP && socket->protocol < IPPROTO_RAW ? 0 : EPROTONOSUPPORT;
+  }
   if (!is_datagram && socket->type != SOCK_STREAM) return ESOCKTNOSUPPORT;
   int usual = is_datagram ? IPPROTO_UDP : IPPROTO_TCP;
   if (!socket->protocol) socket->protocol = usual;
@@ -112,7 +120,9 @@ HANDLER(socket, int family, int type_and_flags, int protocol) {
   }
   if (family == AF_PACKET) note_approximation(self, "A packet socket receives nothing, and sends only gratuitous ARP.");
   if (socket.type == SOCK_DGRAM && is_inet(&socket) && protocol == IPPROTO_UDPLITE) note_approximation(self, "UDP-Lite is UDP.");
-  vt_operation operation = socket.type == SOCK_STREAM ? VT_OPEN_STREAM : socket.type == SOCK_RAW && is_inet(&socket) ? VT_OPEN_RAW : VT_OPEN_DATAGRAM;
+  vt_operation operation = socket.type == SOCK_STREAM ? VT_OPEN_STREAM
+    : socket.type == SOCK_RAW && is_inet(&socket)     ? VT_OPEN_RAW
+                                                      : VT_OPEN_DATAGRAM;
   socket.number = (int)ask_network(machine, NULL, operation, &(vt_socket_call){.port = (uint16_t)protocol});
   pass_options(machine, &socket);
   return add_socket(self, socket, type_and_flags);
@@ -169,7 +179,9 @@ HANDLER(bind, int descriptor, pointer name, socklen_t size) {
   if (socket->family == AF_PACKET) return 0;
   if (socket->family == AF_NETLINK) {
     struct sockaddr_nl address;
-    if (size < sizeof address || !read_memory(self, name, &address, sizeof address) || address.nl_family != AF_NETLINK) return -EINVAL;
+    if (size < sizeof address || !read_memory(self, name, &address, sizeof address) || address.nl_family != AF_NETLINK) {
+      return -EINVAL;
+    }
     return bind_netlink(self, socket, address.nl_pid, address.nl_groups);
   }
   vt_socket_call call = {0};
@@ -213,7 +225,8 @@ HANDLER(shutdown, int descriptor, unsigned how) {
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error || !file.inode->socket) return file.error ?: NATIVE;
   if (how > SHUT_RDWR) return -EINVAL;
-  return finish_or_wait(self, &file, ask_network(machine, file.inode->socket, VT_SHUTDOWN, &(vt_socket_call){.count = how}), 0, false);
+  return finish_or_wait(
+    self, &file, ask_network(machine, file.inode->socket, VT_SHUTDOWN, &(vt_socket_call){.count = how}), 0, false);
 }
 
 static int64_t give_address(thread *self, int descriptor, vt_operation operation, pointer to, pointer size) {
@@ -221,11 +234,18 @@ static int64_t give_address(thread *self, int descriptor, vt_operation operation
   if (file.error || !file.inode->socket) return file.error ?: NATIVE;
   const virtual_socket *socket = file.inode->socket;
   vt_socket_call call = {0};
-  if (is_inet(socket)) return ask_network(self->machine, socket, operation, &call) ?: write_address(self, socket, &call, to, size);
+  if (is_inet(socket)) {
+    return ask_network(self->machine, socket, operation, &call) ?: write_address(self, socket, &call, to, size);
+  }
   struct sockaddr_nl own = {.nl_family = (sa_family_t)socket->family, .nl_pid = socket->port, .nl_groups = socket->groups};
-  return operation == VT_LOCAL_ADDRESS ? write_name(self, &own, sizeof own, to, size) : write_address(self, socket, &call, to, size);
+  return operation == VT_LOCAL_ADDRESS ? write_name(self, &own, sizeof own, to, size)
+                                       : write_address(self, socket, &call, to, size);
 }
 
-HANDLER(getsockname, int descriptor, pointer to, pointer size) { return give_address(self, descriptor, VT_LOCAL_ADDRESS, to, size); }
-HANDLER(getpeername, int descriptor, pointer to, pointer size) { return give_address(self, descriptor, VT_PEER_ADDRESS, to, size); }
+HANDLER(getsockname, int descriptor, pointer to, pointer size) {
+  return give_address(self, descriptor, VT_LOCAL_ADDRESS, to, size);
+}
+HANDLER(getpeername, int descriptor, pointer to, pointer size) {
+  return give_address(self, descriptor, VT_PEER_ADDRESS, to, size);
+}
 #endif

@@ -63,7 +63,8 @@ static int64_t requeue(thread *self, pointer futex, int count, int moved, pointe
 }
 
 /// FUTEX_WAKE_OP: changes one futex, wakes threads on another, and on the first one if its old value compares as asked.
-static int64_t wake_with_operation(thread *self, pointer futex, int count, pointer changed, int other_count, uint32_t code, bool is_shared) {
+static int64_t wake_with_operation(
+  thread *self, pointer futex, int count, pointer changed, int other_count, uint32_t code, bool is_shared) {
   // Both have 12 bits and a sign.
   int32_t argument = (int32_t)(code << 8) >> 20, compared = (int32_t)(code << 20) >> 20, old;
   if (!read_memory(self, changed, &old, sizeof old)) return -EFAULT;
@@ -87,7 +88,8 @@ static int64_t wait_in_queue(thread *self, pointer futex, uint32_t value, uint32
 }
 
 /// The timeout is a reading of `clock`, or a duration if that is negative.
-static int64_t wait_on_futex(thread *self, pointer futex, uint32_t expected, pointer timeout, int clock, uint32_t bits, bool is_shared) {
+static int64_t wait_on_futex(
+  thread *self, pointer futex, uint32_t expected, pointer timeout, int clock, uint32_t bits, bool is_shared) {
   if (self->call.has_waited) return wait_in_queue(self, self->futex, expected, bits, is_shared, self->call.deadline);
   int64_t time = read_timespec(self, timeout);
   uint32_t value;

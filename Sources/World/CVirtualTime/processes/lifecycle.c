@@ -31,7 +31,9 @@ static int64_t start_thread(thread *self, uint64_t flags, pointer cleared) {
 
 HANDLER(fork) { return start_thread(self, 0, 0); }
 HANDLER(vfork) { return start_thread(self, CLONE_VM | CLONE_VFORK, 0); }
-HANDLER(clone, unsigned flags, pointer stack, pointer parent_tid, pointer child_tid) { return start_thread(self, flags, child_tid); }
+HANDLER(clone, unsigned flags, pointer stack, pointer parent_tid, pointer child_tid) {
+  return start_thread(self, flags, child_tid);
+}
 
 HANDLER(clone3, pointer arguments, size_t size) {
   struct {

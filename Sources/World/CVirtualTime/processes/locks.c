@@ -94,11 +94,16 @@ HANDLER(msgrcv, int queue, pointer message, size_t size, long type, int flags) {
 
 static int64_t use_posix_queue(thread *self, pointer timeout) {
   int64_t time = read_timespec(self, timeout), result = time < 0 ? time : perform_with(self, 4, no_time(self));
-  return result == -ETIMEDOUT ? wait_for(self, CHANGE, deadline_at(self, CLOCK_REALTIME, time), -ETIMEDOUT, -ERESTARTSYS) : result;
+  return result == -ETIMEDOUT ? wait_for(self, CHANGE, deadline_at(self, CLOCK_REALTIME, time), -ETIMEDOUT, -ERESTARTSYS)
+                              : result;
 }
 
-HANDLER(mq_timedsend, int queue, pointer bytes, size_t size, unsigned priority, pointer timeout) { return use_posix_queue(self, timeout); }
-HANDLER(mq_timedreceive, int queue, pointer bytes, size_t size, pointer priority, pointer timeout) { return use_posix_queue(self, timeout); }
+HANDLER(mq_timedsend, int queue, pointer bytes, size_t size, unsigned priority, pointer timeout) {
+  return use_posix_queue(self, timeout);
+}
+HANDLER(mq_timedreceive, int queue, pointer bytes, size_t size, pointer priority, pointer timeout) {
+  return use_posix_queue(self, timeout);
+}
 
 /// Carries out a call that describes a System V object, and replaces its real times, which are at these offsets.
 static int64_t describe_object(thread *self, pointer description, const size_t *offsets, size_t count) {
@@ -114,13 +119,15 @@ static int64_t describe_object(thread *self, pointer description, const size_t *
 }
 
 HANDLER(shmctl, int id, int command, pointer description) {
-  const size_t times[] = {offsetof(struct shmid_ds, shm_atime), offsetof(struct shmid_ds, shm_dtime), offsetof(struct shmid_ds, shm_ctime)};
+  const size_t times[] = {
+    offsetof(struct shmid_ds, shm_atime), offsetof(struct shmid_ds, shm_dtime), offsetof(struct shmid_ds, shm_ctime)};
   bool describes = command == IPC_STAT || command == SHM_STAT || command == SHM_STAT_ANY;
   return describes ? describe_object(self, description, times, COUNT(times)) : NATIVE;
 }
 
 HANDLER(msgctl, int id, int command, pointer description) {
-  const size_t times[] = {offsetof(struct msqid_ds, msg_stime), offsetof(struct msqid_ds, msg_rtime), offsetof(struct msqid_ds, msg_ctime)};
+  const size_t times[] = {
+    offsetof(struct msqid_ds, msg_stime), offsetof(struct msqid_ds, msg_rtime), offsetof(struct msqid_ds, msg_ctime)};
   bool describes = command == IPC_STAT || command == MSG_STAT || command == MSG_STAT_ANY;
   return describes ? describe_object(self, description, times, COUNT(times)) : NATIVE;
 }

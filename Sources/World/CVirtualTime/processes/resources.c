@@ -1,5 +1,5 @@
-// What programs learn about their machine and their share of it. The real answers differ from run to run, and servers send them to
-// each other. The host answers for a machine with one processor and 8 GiB.
+// What programs learn about their machine and their share of it. The real answers differ from run to run, and servers send them
+// to each other. The host answers for a machine with one processor and 8 GiB.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -21,7 +21,9 @@ const struct rlimit initial_limits[RLIM_NLIMITS] = {
 };
 
 /// The kernel would apply these to real time, and to the processes of the real user.
-static bool is_only_shown(int resource) { return resource == RLIMIT_CPU || resource == RLIMIT_RTTIME || resource == RLIMIT_NPROC; }
+static bool is_only_shown(int resource) {
+  return resource == RLIMIT_CPU || resource == RLIMIT_RTTIME || resource == RLIMIT_NPROC;
+}
 
 void apply_limit(pid_t pid, int resource, struct rlimit limit) {
   struct rlimit real;
@@ -54,12 +56,17 @@ HANDLER(prlimit64, pid_t pid, unsigned resource, pointer new, pointer old) { ret
 
 // MARK: The processor
 
-struct rusage usage_of(int64_t processor_time) { return (struct rusage){.ru_utime = to_timeval(processor_time), .ru_maxrss = 65536}; }
+struct rusage usage_of(int64_t processor_time) {
+  return (struct rusage){.ru_utime = to_timeval(processor_time), .ru_maxrss = 65536};
+}
 
 HANDLER(getrusage, int who, pointer usage) {
   if (who != RUSAGE_SELF && who != RUSAGE_CHILDREN && who != RUSAGE_THREAD) return -EINVAL;
   const process *process = self->process;
-  struct rusage used = usage_of(who == RUSAGE_SELF ? process->processor_time : who == RUSAGE_THREAD ? self->processor_time : process->children_time);
+  struct rusage used = usage_of(
+    who == RUSAGE_SELF       ? process->processor_time
+      : who == RUSAGE_THREAD ? self->processor_time
+                             : process->children_time);
   return give(self, usage, &used, sizeof used);
 }
 
@@ -117,7 +124,9 @@ HANDLER(setpriority, unsigned kind, pid_t pid, int nice) {
 // A machine has no swap space, so all memory is as good as locked.
 HANDLER(mlock) { return 0; }
 HANDLER(mlock2, pointer start, size_t size, int flags) { return flags & ~MLOCK_ONFAULT ? -EINVAL : 0; }
-HANDLER(mlockall, int flags) { return flags & (MCL_CURRENT | MCL_FUTURE) && !(flags & ~(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT)) ? 0 : -EINVAL; }
+HANDLER(mlockall, int flags) {
+  return flags & (MCL_CURRENT | MCL_FUTURE) && !(flags & ~(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT)) ? 0 : -EINVAL;
+}
 
 HANDLER(mincore, pointer start, size_t size, pointer pages) {
   int64_t result = perform(self);
@@ -125,7 +134,9 @@ HANDLER(mincore, pointer start, size_t size, pointer pages) {
   note_approximation(self, "mincore reports every page as resident.");
   size_t count = howmany(size, PAGE_SIZE);
   memset(machine->scratch, 1, MIN(count, MOST_BYTES));
-  for (size_t done = 0; done < count; done += MOST_BYTES) write_memory(self, pages + done, machine->scratch, MIN(count - done, MOST_BYTES));
+  for (size_t done = 0; done < count; done += MOST_BYTES) {
+    write_memory(self, pages + done, machine->scratch, MIN(count - done, MOST_BYTES));
+  }
   return 0;
 }
 

@@ -45,7 +45,9 @@ HANDLER(kill, pid_t pid, int signal) { return send_signal(self, pid, signal, 0);
 HANDLER(tkill, pid_t tid, int signal) { return tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 0); }
 HANDLER(tgkill, pid_t pid, pid_t tid, int signal) { return pid <= 0 || tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 1); }
 HANDLER(rt_sigqueueinfo, pid_t pid, int signal) { return pid <= 0 ? -ESRCH : send_signal(self, pid, signal, 0); }
-HANDLER(rt_tgsigqueueinfo, pid_t pid, pid_t tid, int signal) { return pid <= 0 || tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 1); }
+HANDLER(rt_tgsigqueueinfo, pid_t pid, pid_t tid, int signal) {
+  return pid <= 0 || tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 1);
+}
 
 HANDLER(pidfd_send_signal, int descriptor, int signal) {
   SCOPED_FILE file = borrow(self, descriptor);
@@ -92,8 +94,12 @@ uint64_t signals_to_read(const thread *self) {
 /// The signals that end the thread's current call.
 static uint64_t accepted_signals(const thread *self, const char *status) {
   uint64_t blocked = find_field(status, "SigBlk:", 16), awaited = 0;
-  if (self->call.is_pending && self->call.blocked_signals) read_memory(self, self->call.blocked_signals, &blocked, sizeof blocked);
-  if (self->call.is_pending && self->call.awaited_signals) read_memory(self, self->call.awaited_signals, &awaited, sizeof awaited);
+  if (self->call.is_pending && self->call.blocked_signals) {
+    read_memory(self, self->call.blocked_signals, &blocked, sizeof blocked);
+  }
+  if (self->call.is_pending && self->call.awaited_signals) {
+    read_memory(self, self->call.awaited_signals, &awaited, sizeof awaited);
+  }
   // The kernel keeps even ignored signals for a process that is traced.
   const uint64_t harmless = SIGNAL_BIT(SIGCHLD) | SIGNAL_BIT(SIGURG) | SIGNAL_BIT(SIGWINCH) | SIGNAL_BIT(SIGCONT);
   uint64_t ignored = find_field(status, "SigIgn:", 16) | (harmless & ~find_field(status, "SigCgt:", 16));

@@ -18,7 +18,8 @@ int64_t from_timespec(struct timespec time) {
 }
 
 int64_t from_timeval(struct timeval time) {
-  return time.tv_usec < 0 || time.tv_usec >= 1000000 ? -EINVAL : from_timespec((struct timespec){time.tv_sec, time.tv_usec * 1000});
+  return time.tv_usec < 0 || time.tv_usec >= 1000000 ? -EINVAL
+                                                     : from_timespec((struct timespec){time.tv_sec, time.tv_usec * 1000});
 }
 
 int64_t read_timespec(const thread *self, pointer address) {
@@ -91,7 +92,8 @@ HANDLER(time, pointer to) {
 }
 
 HANDLER(clock_getres, int clock, pointer to) {
-  struct timespec resolution = to_timespec(clock == CLOCK_REALTIME_COARSE || clock == CLOCK_MONOTONIC_COARSE ? 4 * MILLISECOND : 1);
+  struct timespec resolution =
+    to_timespec(clock == CLOCK_REALTIME_COARSE || clock == CLOCK_MONOTONIC_COARSE ? 4 * MILLISECOND : 1);
   return read_clock(self, clock) < 0 ? -EINVAL : to ? give(self, to, &resolution, sizeof resolution) : 0;
 }
 
@@ -109,7 +111,9 @@ static int64_t describe_synchronization(thread *self, pointer to) {
 }
 
 HANDLER(adjtimex, pointer state) { return describe_synchronization(self, state); }
-HANDLER(clock_adjtime, int clock, pointer state) { return clock == CLOCK_REALTIME ? describe_synchronization(self, state) : -EOPNOTSUPP; }
+HANDLER(clock_adjtime, int clock, pointer state) {
+  return clock == CLOCK_REALTIME ? describe_synchronization(self, state) : -EOPNOTSUPP;
+}
 
 // MARK: Sleeping
 

@@ -71,7 +71,8 @@ void remove_timers_on(vt_machine *machine, const int64_t *clock) {
 }
 
 static struct itimerspec setting_of(const timer *timer) {
-  return (struct itimerspec){to_timespec(timer->interval), to_timespec(timer->due == NEVER ? 0 : MAX(timer->due - *timer->time, 1))};
+  return (struct itimerspec){
+    to_timespec(timer->interval), to_timespec(timer->due == NEVER ? 0 : MAX(timer->due - *timer->time, 1))};
 }
 
 /// A `first` of 0 stops the timer.
@@ -104,7 +105,8 @@ static timer *alarm_of(thread *self, int which) {
   const int signals[] = {[ITIMER_REAL] = SIGALRM, [ITIMER_VIRTUAL] = SIGVTALRM, [ITIMER_PROF] = SIGPROF};
   const int64_t *time = which == ITIMER_REAL ? NULL : &self->process->processor_time;
   return *find_timer(self, ALARM, which)
-    ?: add_timer(self->machine, (timer){.kind = ALARM, .owner = self->process, .id = which, .time = time, .signal = signals[which]});
+    ?: add_timer(
+         self->machine, (timer){.kind = ALARM, .owner = self->process, .id = which, .time = time, .signal = signals[which]});
 }
 
 static int64_t give_alarm(thread *self, struct itimerspec setting, pointer to) {
@@ -120,7 +122,9 @@ HANDLER(alarm, unsigned seconds) {
   return left ? MAX((left + SECOND / 2) / SECOND, 1) : 0;
 }
 
-HANDLER(getitimer, unsigned which, pointer to) { return which > ITIMER_PROF ? -EINVAL : give_alarm(self, setting_of(alarm_of(self, which)), to); }
+HANDLER(getitimer, unsigned which, pointer to) {
+  return which > ITIMER_PROF ? -EINVAL : give_alarm(self, setting_of(alarm_of(self, which)), to);
+}
 
 HANDLER(setitimer, unsigned which, pointer new, pointer old) {
   struct itimerval wanted = {0};
@@ -139,7 +143,13 @@ HANDLER(timer_create, int clock, pointer notification, pointer to) {
   struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGALRM, .sigev_value.sival_int = id};
   if (notification && !read_memory(self, notification, &event, sizeof event)) return -EFAULT;
   if (read_clock(self, clock) < 0) return -EINVAL;
-  timer new = {.kind = POSIX, .owner = self->process, .id = id, .clock = clock, .time = processor_clock(self, clock), .value = event.sigev_value};
+  timer new = {
+    .kind = POSIX,
+    .owner = self->process,
+    .id = id,
+    .clock = clock,
+    .time = processor_clock(self, clock),
+    .value = event.sigev_value};
   if (event.sigev_notify == SIGEV_THREAD_ID) {
     const thread *target = find_thread(machine, event._sigev_un._tid);
     if (!target || target->process != self->process) return -EINVAL;
@@ -184,7 +194,9 @@ HANDLER(timer_delete, int id) {
 
 // MARK: Descriptors
 
-static bool is_closed(const timer *timer) { return timer->kind == DESCRIPTOR && poll(&(struct pollfd){timer->pipe, 0, 0}, 1, 0) > 0; }
+static bool is_closed(const timer *timer) {
+  return timer->kind == DESCRIPTOR && poll(&(struct pollfd){timer->pipe, 0, 0}, 1, 0) > 0;
+}
 
 HANDLER(timerfd_create, int clock, int flags) {
   bool is_known = clock == CLOCK_REALTIME || clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME;
