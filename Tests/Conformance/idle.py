@@ -21,7 +21,13 @@ from ruamel.yaml import YAML
 # The levels of Redis, MongoDB, etcd and NATS are single characters or abbreviations.
 WARNING = re.compile(r'(?i:warn|error|fatal|critical|alert|panic|failed|cannot|timeout \(|unable)|\d # |"s":"[WEF]"| [WEC] \| |\[(WRN|ERR|FTL)\]')
 # Patterns for warnings that only hosted servers log, with the reason.
-KNOWN = {}
+KNOWN = {
+    "io_uring_queue_init|create_uring": "a node refuses io_uring",
+    "(?i)ethtool": "eth0 does not answer ethtool",
+    "XFS filesystem": "a node's disk is ext4, and the native one is tmpfs",
+    "Failed to refresh session cache": "a secondary can do this before the primary has created the collection",
+    r"QuorumCnxManager - (Interrupted while waiting|Connection broken)": "two servers connect to each other, and close one connection",
+}
 
 # A root with the files that a node has. The arguments are an empty folder with the node's files beside it, and the scenario's folder.
 NODE = r"""

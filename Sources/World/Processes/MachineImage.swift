@@ -105,6 +105,8 @@ package struct MachineImage: Sendable {
       "/sys/devices/system/cpu/online": "0\n",
       "/sys/devices/system/cpu/possible": "0\n",
       "/sys/devices/system/cpu/present": "0\n",
+      "/sys/kernel/mm/transparent_hugepage/enabled": "always [madvise] never\n",
+      "/sys/kernel/mm/transparent_hugepage/defrag": "always defer defer+madvise [madvise] never\n",
       "/sys/class/net/lo/mtu": "65536\n",
       "/sys/class/net/eth0/mtu": "1500\n",
       "/sys/class/net/eth0/operstate": "up\n",
@@ -157,7 +159,9 @@ package struct MachineImage: Sendable {
     for name in ((try? manager.contentsOfDirectory(atPath: "/etc")) ?? []).sorted() {
       add(VT_LINK, "/etc/\(name)", "/.etc/\(name)")
     }
-    for path in [Self.workingFolder, "/dev/pts", "/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
+    for path in [Self.workingFolder, "/dev/pts", "/sys/block", "/var/log", "/var/lib", "/var/tmp"] {
+      add(VT_FOLDER, path)
+    }
     return entries
   }
 

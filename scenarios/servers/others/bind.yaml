@@ -23,7 +23,7 @@ cluster:
         absent: NXDOMAIN
       put:
         command: printf 'server n1\nzone test\ndel ${key}.test\nadd ${key}.test 60 txt ${value}\nsend\n' | nsupdate
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
 faults:
   - {at: 6s, for: 2s, power: all}
 expect: [safety, linearizable, recovers: {within: 5s}]

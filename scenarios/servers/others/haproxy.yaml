@@ -24,7 +24,7 @@ cluster:
       put:
         command: printf 'set ${key} 0 0 8\r\n%08d\r\nquit\r\n' ${value} | nc n1 11211
         ok: ^STORED
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
 faults:
   - {at: 6s, for: 2s, crash: n1}
 expect: [safety, linearizable, recovers: {within: 5s}]

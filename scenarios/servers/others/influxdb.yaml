@@ -15,7 +15,7 @@ cluster:
         absent: '"statement_id":0\}'
       put:
         command: curl -sSf 'n1:8086/write?db=kv' -d '${key} v=${value} 1'
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
 faults:
   - {at: 6s, for: 2s, crash: n1}
 expect: [safety, linearizable, recovers: {within: 5s}]

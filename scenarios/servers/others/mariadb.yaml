@@ -22,7 +22,7 @@ cluster:
         command: mariadb -h n1 -Ne "select v from test.kv where k = '${key}'"
       put:
         command: mariadb -h n1 -e "replace into test.kv values ('${key}', ${value})"
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
 faults:
   - {at: 6s, for: 2s, power: all}
 expect: [safety, linearizable, recovers: {within: 5s}]

@@ -21,7 +21,7 @@ cluster:
         absent: 'error: 404'
       put:
         command: curl -sSf -X PUT http://n1:8080/${key} -d ${value}
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
+workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
 faults:
   - {at: 6s, for: 2s, crash: n1}
 expect: [safety, linearizable, recovers: {within: 5s}]

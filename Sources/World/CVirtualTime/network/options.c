@@ -77,7 +77,7 @@ static bool is_supported(const virtual_socket *socket, int level, int name) {
   case SOL_PACKET: return socket->family == AF_PACKET;
   case IPPROTO_IP: return socket->family == AF_INET || socket->family == AF_INET6;
   case IPPROTO_IPV6: return socket->family == AF_INET6;
-  case IPPROTO_TCP: return socket->type == SOCK_STREAM && name != TCP_ULP && name != TCP_FASTOPEN_CONNECT;
+  case IPPROTO_TCP: return socket->type == SOCK_STREAM && name != TCP_ULP;
   default: return false;
   }
 }
