@@ -10,7 +10,7 @@ rsync --recursive --links --checksum --delete Package.swift Sources Tests .build
 cd .build/tested
 
 field() { sed -n "s/^$1: //p" "$patches/$2.patch"; }
-build() { swift build --build-tests --disable-index-store -debug-info-format none >build.log 2>&1 || { tail -n 30 build.log; exit 70; }; }
+build() { swift build --build-tests -debug-info-format none >build.log 2>&1 || { tail -n 30 build.log; exit 70; }; }
 run() { NO_COLOR=1 timeout 900 .build/debug/faultlinePackageTests.xctest --testing-library swift-testing --filter "$1" >test.log 2>&1; }
 
 build
