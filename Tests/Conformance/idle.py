@@ -20,12 +20,13 @@ from ruamel.yaml import YAML
 
 # The levels of Redis, MongoDB, etcd and NATS are single characters or abbreviations.
 WARNING = re.compile(r'(?i:warn|error|fatal|critical|alert|panic|failed|cannot|timeout \(|unable)|\d # |"s":"[WEF]"| [WEC] \| |\[(WRN|ERR|FTL)\]')
+# MongoDB has words such as "failed" in lines of this level too.
+INFORMATION = re.compile(r'"s":"I"(?!.*startupWarnings)')
 # Patterns for warnings that only hosted servers log, with the reason.
 KNOWN = {
     "io_uring_queue_init|create_uring": "a node refuses io_uring",
     "(?i)ethtool": "eth0 does not answer ethtool",
     "XFS filesystem": "a node's disk is ext4, and the native one is tmpfs",
-    "Failed to refresh session cache": "a secondary can do this before the primary has created the collection",
     r"QuorumCnxManager - (Interrupted while waiting|Connection broken)": "two servers connect to each other, and close one connection",
 }
 
@@ -112,7 +113,7 @@ def run_hosted(cluster, options):
 
 def warnings(lines):
     """One line for each kind. Words with digits or without small letters make no difference."""
-    return {" ".join(re.findall(r"\b[A-Z]?[a-z]{4,}\b", line)): line for line in lines if WARNING.search(line)}
+    return {" ".join(re.findall(r"\b[A-Z]?[a-z]{4,}\b", line)): line for line in lines if WARNING.search(line) and not INFORMATION.search(line)}
 
 
 def main():
