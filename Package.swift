@@ -110,9 +110,9 @@ let world: [Target] = [
   target("World/Kernel", "Primitives"),
   target("World/World", "Primitives Telemetry Language Node RPC Storage Kernel"),
   target("World/Outcomes", "Primitives World"),
-  target("World/Scenarios", "Primitives Telemetry Language Node RPC World Outcomes Workloads"),
+  target("World/Scenarios", "Primitives Telemetry Language Node RPC Storage World Outcomes Workloads"),
   .target(name: module("CVirtualTime"), path: "Sources/World/CVirtualTime"),
-  target("World/Processes", "Primitives Language Node System Sockets CVirtualTime"),
+  target("World/Processes", "Primitives Language Node System Sockets Storage World Scenarios CVirtualTime"),
 ]
 
 let programs: [Target] = [
@@ -121,7 +121,7 @@ let programs: [Target] = [
   program("Replica", "CRDT Replication"),
   program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
-  program("Machine", "Sockets Processes"),
+  program("Machine", "Sockets Storage Processes"),
 ]
 
 let experiments: [Target] = [

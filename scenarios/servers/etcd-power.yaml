@@ -2,7 +2,7 @@ faultline: 1
 name: etcd-power
 extends: etcd-steady.yaml
 description: >-
-  All members of etcd lose power, and with it all writes that they have not synced.
+  All members of etcd lose power, and with it writes that they have not synced.
 faults:
   - {at: 8s, for: 2s, power: all}
 expect:

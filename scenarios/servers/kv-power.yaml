@@ -5,7 +5,7 @@ description: >-
   The primary loses power. It has a planted defect: it does not sync the snapshot that replaces its log. This scenario is
   expected to fail, and passes with SYNC_SNAPSHOT=1 in the environment of the servers.
 faults:
-  - {at: 5s, for: 1s, power: leader}
+  - {at: 5s, for: 1s, power: leader, keeps: nothing}
 expect:
   - safety
   - linearizable

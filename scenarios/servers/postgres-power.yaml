@@ -2,7 +2,7 @@ faultline: 1
 name: postgres-power
 extends: postgres-steady.yaml
 description: >-
-  Primary and replica lose power, and with it all writes that they have not synced.
+  Primary and replica lose power, and with it writes that they have not synced.
 faults:
   - {at: 8s, for: 3s, power: all}
 expect:

@@ -213,8 +213,8 @@ package struct Run: Sendable {
       explanation: explanation, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
-      checkpoints: checkpoints)
-    if let remark = companion?.remark ?? processes?.remark,
+      crashPoints: processes?.crashPoints ?? [], checkpoints: checkpoints)
+    if let remark = companion?.remark ?? processes?.remark ?? result.losses,
       let first = result.findings.firstIndex(where: { $0.outcome != .held })
     {
       result.findings[first].detail += " (\(remark))"
@@ -337,6 +337,7 @@ package struct RunResult: Hashable, Sendable {
   /// The real paths that may name an executable file or a script of the run; nil without real processes.
   package let startedFiles: Set<String>?
   package let approximations: [Approximation]
+  package let crashPoints: [CrashPoint]
   /// Intermediate states of the run, for comparison with a replay.
   package let checkpoints: [Checkpoint]
   package internal(set) var recordedTrace: RecordedTrace?
@@ -349,6 +350,17 @@ package struct RunResult: Hashable, Sendable {
       return .inconclusive
     }
     return .pass
+  }
+
+  /// What the last loss of power before the failure has taken from real programs, as a clause; nil if nothing.
+  package var losses: String? {
+    guard verdict == .violation else { return nil }
+    let failure = violations.first?.at ?? explanation?.culprit.end.map(Instant.init(nanoseconds:)) ?? end
+    let earlier = recording.faults.flatMap(\.occurrences).filter { $0.from <= failure && !$0.losses.isEmpty }
+    guard let last = earlier.max(by: { $0.from < $1.from }) else { return nil }
+    let more = last.losses.count > 2 ? "; and \(last.losses.count - 2) more" : ""
+    return "after the loss of power at \(HumanFormat.moment(last.from.nanoseconds)), by the rules of "
+      + "\(scenario.fileSystem.rawValue), " + last.losses.prefix(2).joined(separator: "; ") + more
   }
 
   /// Whether the run proves nothing: a timed fault had no effect or was limited by the disk budget, a fixed choice was

@@ -152,6 +152,10 @@ extension FaultRecord {
     case .syncedRecordsLost: HumanFormat.count(count, one: "synced record lost", many: "synced records lost")
     case .recordsSpared: HumanFormat.count(count, one: "record spared", many: "records spared")
     case .disksSpared: HumanFormat.count(count, one: "disk spared", many: "disks spared")
+    case .changesLost: HumanFormat.count(count, one: "unsynced change lost", many: "unsynced changes lost")
+    case .hostsStopped: HumanFormat.count(count, one: "idle host stopped", many: "idle hosts stopped")
+    case .threadsHeld: HumanFormat.count(count, one: "thread held", many: "threads held")
+    case .callsFailed: HumanFormat.count(count, one: "system call failed", many: "system calls failed")
     case .readingsFalsified: HumanFormat.count(count, one: "wrong reading", many: "wrong readings")
     case .writesMisdirected: HumanFormat.count(count, one: "write misdirected", many: "writes misdirected")
     }

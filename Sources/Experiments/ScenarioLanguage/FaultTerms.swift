@@ -9,6 +9,7 @@ struct FaultTerms {
   /// The occurrence of another fault whose random choices this one reuses.
   var choiceKey: PlannedFault.ChoiceKey?
   var at = Instant.zero
+  var place: FaultPlace?
   var length: Nanoseconds?
   var every = Distribution.constant(.zero)
   var between = Nanoseconds.zero..<Nanoseconds.zero
@@ -24,12 +25,19 @@ struct FaultTerms {
     Key("name", \.name, .faultName, "The name of the fault in reports. The default describes the fault.")
   }
 
-  static let once = Section("A fault that is injected once.", Self()) {
-    common
-    Key(
-      "choices_of", \.choiceKey, PlannedFault.ChoiceKey.keys.format, PlannedFault.ChoiceKey.keys.explanation)
-    Key("at", \.at, .moment, "When the fault begins, counted from the start of the run.").required
-    Key("for", \.length, .positiveDuration, "How long the fault lasts. By default it lasts until heal_at.")
+  static func once(_ hosts: Hosts = Hosts(nodes: [])) -> Section<Self> {
+    let place = FaultPlace.keys(hosts)
+    return Section("A fault that is injected once.", Self()) {
+      common
+      Key(
+        "choices_of", \.choiceKey, PlannedFault.ChoiceKey.keys.format, PlannedFault.ChoiceKey.keys.explanation)
+      Key(
+        "at", \.at, .moment,
+        "When the fault begins, counted from the start of the run. With `when`, the fault waits for its place from then on."
+      ).written { $0.place == nil || $0.at > .zero }
+      Key("when", \.place, place.format, place.explanation)
+      Key("for", \.length, .positiveDuration, "How long the fault lasts. By default it lasts until heal_at.")
+    }
   }
 
   static let repeating = Section(

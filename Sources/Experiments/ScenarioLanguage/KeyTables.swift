@@ -14,6 +14,7 @@ package enum KeyTables {
       ("resources", ResourceProfile.keys.rows), ("telemetry", TelemetrySettings.keys.rows),
       ("identity", Scenario.identityKeys.flatMap(\.rows)),
       ("faults", FaultContext.allKinds.flatMap { rows(of: $0) }),
+      ("when", FaultPlace.keys(Hosts(nodes: [])).rows),
       ("workload", Scenario.WorkloadPlan.allKeys.rows),
     ]
   }

@@ -1,6 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineStorage
 import FaultlineTelemetry
 import FaultlineWorld
 
@@ -193,6 +194,10 @@ extension DiskChange {
       "budget", ["enum": .words(DiskBudget.allCases.map(\.rawValue)), "default": "recoverable"],
       "With `recoverable`, disk faults destroy no more than a correct program can recover from. With `unlimited`, there is no such limit."
     ).otherwise("`recoverable`").page("world.md#the-budget")
+    Key(
+      "filesystem", ["enum": .words(FileSystemRules.allCases.map(\.rawValue)), "default": "ext4"],
+      "For real programs: the rules for what a loss of power can leave of their files. They are those of `ext4`, of `xfs`, or the weakest that `posix` allows."
+    ).otherwise("`ext4`").page("crashes.md#the-rules")
     Key(
       "hosts", ScenarioSchema.some(keys),
       "Exceptions for the disks of some hosts: `- {nodes: [n2], sync: 20ms}`.")

@@ -7,8 +7,9 @@ extension ScenarioReader {
   static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
     var faults: [PlannedFault] = []
     var seen: Set<UInt32> = []
+    let single = FaultTerms.once(context.hosts)
     for (index, element) in try (field?.list("a list of faults") ?? []).enumerated() {
-      let fault = try fault(element, context, position: index + 1)
+      let fault = try fault(element, single, context, position: index + 1)
       guard seen.insert(fault.id).inserted else {
         throw ScenarioError(
           at: (element.inner("id") ?? element).value.place,
@@ -21,7 +22,7 @@ extension ScenarioReader {
   }
 
   private static func fault(
-    _ element: Field, _ context: FaultContext, position: Int
+    _ element: Field, _ single: Section<FaultTerms>, _ context: FaultContext, position: Int
   ) throws(ScenarioError) -> PlannedFault {
     guard case .map(let entries) = element.value.content else {
       throw element.mismatch(expected: "a map such as {at: 10s, for: 5s, crash: leader}")
@@ -29,26 +30,32 @@ extension ScenarioReader {
     // Timed and repeating faults have different keys. If a fault has none of them, the error suggests the keys of both.
     let present = Set(entries.map(\.key))
     let repeats = !present.isDisjoint(with: ["every", "between", "one_of"])
-    guard repeats || present.contains("at") else {
+    guard repeats || !present.isDisjoint(with: ["at", "when"]) else {
       let keys =
-        FaultTerms.once.names + Grammar.actions + Grammar.modes.map(\.mode) + ["every", "between", "one_of"]
+        single.names + Grammar.actions + Grammar.modes.map(\.mode) + ["every", "between", "one_of"]
       _ = try FieldReader(element.value, name: element.name, keys: keys)
-      throw element.error("this fault has no time; expected 'at', or 'every' with 'between' and 'one_of'")
+      throw element.error("this fault has no time; expected 'at', 'when', or 'every' with 'between' and 'one_of'")
     }
-    if repeats, let at = entries.first(where: { $0.key == "at" }) {
+    if repeats, let at = entries.first(where: { $0.key == "at" || $0.key == "when" }) {
       throw ScenarioError(
         at: at.place,
-        "\(element.name): 'at' is for a fault that happens once, 'every' for one that repeats; expected one of them"
+        "\(element.name): '\(at.key)' is for a fault that happens once, 'every' for one that repeats; expected one of them"
       )
     }
     let fields = try FieldReader(
       element.value, name: element.name,
       keys: repeats
-        ? FaultTerms.repeating.names : FaultTerms.once.names + Grammar.actions + Grammar.modes.map(\.mode))
-    let terms = try (repeats ? FaultTerms.repeating : FaultTerms.once).read(fields)
+        ? FaultTerms.repeating.names : single.names + Grammar.actions + Grammar.modes.map(\.mode))
+    if let field = fields.optional("when") { try context.requireRealPrograms(field) }
+    var terms = try (repeats ? FaultTerms.repeating : single).read(fields)
     let schedule = repeats ? try repeating(terms, fields, context) : try once(terms, fields, context)
-    var fault = PlannedFault(
-      id: terms.id ?? UInt32(position), name: terms.name ?? context.hosts.name(schedule), schedule: schedule)
+    if terms.place?.nodes.isEmpty == true, case .once(_, _, let action) = schedule {
+      let all = context.hosts.nodes.indices.map { NodeID(UInt32($0)) }
+      let named = all.filter((action.sides.first ?? []).contains)
+      terms.place?.nodes = named.isEmpty ? all : named
+    }
+    let name = terms.name ?? context.hosts.name(schedule, at: terms.place)
+    var fault = PlannedFault(id: terms.id ?? UInt32(position), name: name, schedule: schedule, place: terms.place)
     fault.choiceKey = terms.choiceKey
     return fault
   }
@@ -75,12 +82,19 @@ extension ScenarioReader {
   private static func once(
     _ terms: FaultTerms, _ fields: FieldReader, _ context: FaultContext
   ) throws(ScenarioError) -> PlannedFault.Schedule {
-    let (span, atField, end) = (context.span, try fields.required("at"), Instant.zero + context.span.duration)
+    let (span, end) = (context.span, Instant.zero + context.span.duration)
+    let atField = try fields.required(fields.optional("at") == nil ? "when" : "at")
     guard terms.at < end else {
       throw atField.mismatch(expected: "a moment before the end of the run, at \(Units.text(span.duration))")
     }
     let (action, field) = try action(fields, context)
     if try isInstant(action, fields) { return .once(at: terms.at, until: terms.at, action) }
+    if terms.place != nil, terms.length == nil {
+      throw try fields.required("when").keyError("the fault has no length; expected 'for' beside 'when'")
+    }
+    if terms.place == nil, action.fault is HoldThread {
+      throw field.keyError("this fault stops the thread that reaches a place; expected 'when' beside it")
+    }
     guard terms.length != nil || terms.at < span.healAt else {
       throw atField.mismatch(
         expected:

@@ -40,7 +40,7 @@ extension ScenarioReader {
     var budget = DiskBudget.recoverable
     if let field {
       let fields = try FieldReader(
-        field.value, name: field.name, keys: DiskChange.keys.names + ["budget", "hosts"])
+        field.value, name: field.name, keys: DiskChange.keys.names + ["budget", "filesystem", "hosts"])
       disks.base = try DiskChange.keys.read(fields, over: DiskChange()).applied(to: .standard)
       budget = try fields.optional("budget")?.word(DiskBudget.self) ?? budget
       for exception in try exceptions(

@@ -1,6 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineStorage
 import FaultlineWorld
 
 /// Parses and validates scenarios, and fills in all defaults. Only the first problem is reported. Unknown keys come
@@ -75,6 +76,10 @@ package enum ScenarioReader {
     }
     scenario.network = try network(fields.optional("network"), hosts)
     (scenario.disks, scenario.diskBudget) = try disks(fields.optional("disks"), nodeDisks: nodeDisks, hosts)
+    if let rules = fields.optional("disks")?.inner("filesystem") {
+      try FaultContext(hosts: hosts).requireRealPrograms(rules)
+      scenario.fileSystem = try rules.word(FileSystemRules.self)
+    }
     scenario.clocks = try clocks(fields.optional("clocks"), hosts)
     if let start = fields.optional("clocks")?.inner("start") { scenario.clockStart = try StartDate.read(start) }
     if fields.optional("telemetry")?.inner("sampler") == nil,
@@ -90,9 +95,13 @@ package enum ScenarioReader {
     scenario.faults = try self.faults(
       faults,
       FaultContext(hosts: hosts, links: LinkKinds(scenario.network).all, resources: scenario.resources, span: span))
-    if cluster.program.kind.usesRealProcesses { try refuseDamage(scenario, fields) }
+    if cluster.program.kind.usesRealProcesses { try refuseMisdirection(scenario, fields) }
+    for (fault, field) in zip(scenario.faults, try faults?.list("a list of faults") ?? []) {
+      if let place = fault.place { try cluster.program.processes?.check(place, field.inner("when") ?? field) }
+    }
+    let isRealTime = cluster.program.processes?.isRealTime == true
     let impossible =
-      cluster.program.processes?.isRealTime == true ? ["pause", "power", "wipe", "clock", "disk"] : []
+      isRealTime ? ["pause", "power", "wipe", "clock", "disk", "damage", "hold_thread", "io_error"] : []
     if let fault = scenario.faults.flatMap(\.actions).first(where: { impossible.contains($0.kind) }), let faults {
       throw faults.error(
         "'\(fault.kind)' has no effect on a process that runs in real time"
@@ -110,17 +119,16 @@ package enum ScenarioReader {
     return scenario
   }
 
-  /// Rejects damage to records if the nodes are real processes, since their files consist of other things.
-  private static func refuseDamage(_ scenario: Scenario, _ fields: FieldReader) throws(ScenarioError) {
-    let isDamaged = scenario.faults.flatMap(\.actions).contains {
-      $0.fault is Damage || ($0.fault as? DiskFault)?.change.misdirected != nil
+  /// Rejects misdirected writes if the nodes are real processes, since their files do not consist of records.
+  private static func refuseMisdirection(_ scenario: Scenario, _ fields: FieldReader) throws(ScenarioError) {
+    let message = "writes to the files of external programs cannot be misdirected"
+    let misdirects = scenario.faults.flatMap(\.actions).contains {
+      ($0.fault as? DiskFault)?.change.misdirected != nil
     }
-    if isDamaged, let faults = fields.optional("faults") {
-      throw faults.error("the files of external programs cannot be damaged")
-    }
+    if misdirects, let faults = fields.optional("faults") { throw faults.error(message) }
     let disks = [scenario.disks.base] + scenario.disks.exceptions.map(\.profile)
     if disks.contains(where: { !$0.misdirected.isZero }), let disks = fields.optional("disks") {
-      throw disks.error("writes to the files of external programs cannot be misdirected")
+      throw disks.error(message)
     }
   }
 

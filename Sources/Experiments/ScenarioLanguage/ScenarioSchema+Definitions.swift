@@ -48,7 +48,7 @@ extension ScenarioSchema {
           map("Random live nodes.", required: ["random"], [("random", integer(1...10_000, "How many nodes."))]),
         ],
       ],
-      "timedFault": fault(FaultTerms.once), "repeatingFault": FaultTerms.repeating.schema,
+      "timedFault": fault(FaultTerms.once()), "repeatingFault": FaultTerms.repeating.schema,
     ]
   }
 

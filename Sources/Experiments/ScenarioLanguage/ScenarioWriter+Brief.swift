@@ -19,7 +19,7 @@ extension ScenarioWriter {
     if let folder { full = withPortablePaths(full, in: folder) }
     // The defaults are those of a minimal scenario with the same duration, program and number of nodes.
     guard let plain = try? ScenarioReader.read(text: bare(scenario), file: "") else { return head + full }
-    let defaults = Set(Leaf.all(of: yaml(plain, isBrief: true)).map(\.path))
+    let defaults = Set(Leaf.all(of: yaml(plain, isBrief: true)).map(\.path) + ["disks:\n  filesystem: ext4"])
     let kept = Leaf.all(of: full).filter {
       !defaults.contains($0.path) || $0.isRequired(hasType: scenario.workload?.operations.base.name != "register")
     }

@@ -15,7 +15,8 @@ package enum ScenarioWriter {
     for (key, value) in Scenario.keys.write(scenario) where key != "resources" { lines.add(key, value) }
     lines.cluster(scenario.cluster)
     lines.network(scenario.network)
-    lines.perHost("disks", scenario.disks, more: [("budget", scenario.diskBudget.rawValue)]) {
+    let rules = scenario.hosts.program.isReal ? [("filesystem", scenario.fileSystem.rawValue)] : []
+    lines.perHost("disks", scenario.disks, more: [("budget", scenario.diskBudget.rawValue)] + rules) {
       DiskChange.keys.write($0.everything)
     }
     let start = scenario.clockStart == .zero ? [] : [("start", StartDate.text(scenario.clockStart))]
@@ -120,22 +121,22 @@ private struct Lines {
   mutating func faults(_ faults: [PlannedFault]) {
     guard !faults.isEmpty else { return add("faults", "[]") }
     open("faults")
-    let context = FaultContext(hosts: hosts)
+    let (context, once) = (FaultContext(hosts: hosts), FaultTerms.once(hosts))
     for (position, fault) in faults.enumerated() {
-      var terms = FaultTerms(id: fault.id, name: fault.name, choiceKey: fault.choiceKey)
+      var terms = FaultTerms(id: fault.id, name: fault.name, choiceKey: fault.choiceKey, place: fault.place)
       switch fault.schedule {
       case .once(let at, let until, let action):
         (terms.at, terms.length) = (at, until > at ? until - at : nil)
         let action = action.fault.written(context)
         guard isBrief else {
-          item(FaultTerms.once.write(terms) + action)
+          item(once.write(terms) + action)
           continue
         }
         // On one line, without default values, and beginning with the time.
         if fault.id == UInt32(position + 1) { terms.id = nil }
-        if fault.name == hosts.name(fault.schedule) { terms.name = nil }
-        let pairs = FaultTerms.once.write(terms)
-        let isTime = { (pair: (key: String, value: String)) in pair.key == "at" || pair.key == "for" }
+        if fault.name == hosts.name(fault.schedule, at: fault.place) { terms.name = nil }
+        let pairs = once.write(terms)
+        let isTime = { (pair: (key: String, value: String)) in ["at", "when", "for"].contains(pair.key) }
         let shown = action.filter { !($0.key == "hold" && $0.value == "false") }
         item(Spelling.map(pairs.filter(isTime) + shown + pairs.filter { !isTime($0) }), level: 1)
       case .repeating(let nemesis):

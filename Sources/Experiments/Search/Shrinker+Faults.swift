@@ -88,7 +88,9 @@ extension RunResult {
       fault.occurrences.compactMap { occurrence -> PlannedFault? in
         guard let action = occurrence.action else { return nil }
         let until = action.isInstant ? occurrence.from : min(occurrence.until ?? occurrence.due ?? end, end)
-        var injection = PlannedFault(id: 0, name: "", schedule: .once(at: occurrence.from, until: until, action))
+        let at = occurrence.trigger?.since ?? occurrence.from
+        let schedule = PlannedFault.Schedule.once(at: at, until: at + (until - occurrence.from), action)
+        var injection = PlannedFault(id: 0, name: "", schedule: schedule, place: occurrence.trigger?.place)
         // These faults make random choices besides their hosts, which must stay the same.
         if action.fault.makesChoices { injection.choiceKey = occurrence.choiceKey }
         return injection

@@ -210,7 +210,9 @@ extension Scenario {
       var fault = fault
       switch fault.schedule {
       case .once(let at, let until, let action):
-        guard let action = moved(action) else { return nil }
+        let nodes = fault.place?.nodes.compactMap(moved)
+        guard let action = moved(action), nodes != [] else { return nil }
+        fault.place?.nodes = nodes ?? []
         fault.schedule = .once(at: at, until: until, action)
       case .repeating(var nemesis):
         nemesis.branches = nemesis.branches.compactMap { branch in

@@ -14,6 +14,8 @@ package struct MachineChecker: ProgramChecker {
   private var maelstrom: MaelstromObserver?
   /// The names of the servers whose setup command is running, by process.
   private var settingUp: [Int: String] = [:]
+  /// Any host, for what all of them share.
+  private var host: MachineHost?
   package var processes: ProcessReport? { report }
   package var violations: [Violation] { report.violations }
   package var isViolated: Bool { report.endsRun }
@@ -25,6 +27,11 @@ package struct MachineChecker: ProgramChecker {
     at now: Instant
   ) {
     let host = program.host
+    self.host = host
+    for var point in exchange(&host.observer.crashPoints, with: []) {
+      point.at = now
+      report.crashPoints.append(point)
+    }
     if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
     report.startedFiles.formUnion(host.startedFiles)
     for (process, sentence) in host.approximations {
@@ -54,6 +61,7 @@ package struct MachineChecker: ProgramChecker {
   package mutating func observeForgetting(process: Int) {}
 
   package mutating func finish(at end: Instant) {
+    if let host { report.doubts += host.places.doubts { host.cluster.names[$0.index] } }
     report.doubts += maelstrom?.doubts(at: end) ?? []
     guard violations.isEmpty, let (process, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
     report.violate(

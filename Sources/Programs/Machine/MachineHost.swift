@@ -2,11 +2,13 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSockets
+import FaultlineStorage
 import FaultlineTelemetry
+import FaultlineWorld
 
 /// A host in all of its incarnations: the machine with its disk and its sockets. The simulation uses it from one thread.
 ///
-/// A crash ends the processes, and keeps what they have written. Only a loss of power undoes what they have not synced.
+/// A crash ends the processes, and keeps what they have written. Only a loss of power can undo what they have not synced.
 final class MachineHost: @unchecked Sendable {
   enum Kind {
     /// A machine with its own files, user and network.
@@ -30,17 +32,25 @@ final class MachineHost: @unchecked Sendable {
   private let kind: Kind
   private let image: MachineImage?
   private let limits: MachineLimits
-  /// It has to be set before the first start.
+  // These have to be set before the first start.
   var logsCalls = false
+  var observer = MachineObserver()
+  var places = WatchedPlaces()
+  /// An empty model of the disk; nil if no fault needs one.
+  var fileSystem: FileSystem?
+
   private let placeholders: [String: String]
   /// They are nil until the first start, so that the thread which runs the simulation creates them.
   private var machine: (any HostedMachine)?
   private var virtual: VirtualMachine?
-  private(set) var disk: HostedDisk?
+  var disk: HostedDisk? { observer.disk }
   /// nil while the host's process is down.
   private(set) var role: (any HostRole)?
   private(set) var hasPower = true
-  var isDiskFull = false { didSet { virtual?.setDisk(isFull: isDiskFull) } }
+  private var faults = HostState()
+  /// What is done to the files at the next start.
+  var damages: [(damage: Damage, seed: UInt64, fault: Int)] = []
+  private var isDamaged = false
   /// Whether the disk has the files and the result of the setup command.
   var isSetUp = false { didSet { if isSetUp { hasEverBeenSetUp = true } } }
   private(set) var hasEverBeenSetUp = false
@@ -86,17 +96,17 @@ final class MachineHost: @unchecked Sendable {
   private func makeMachine() throws {
     switch kind {
     case .isolated(let image):
-      let isolated = try VirtualMachine(image, network, limits: limits, logsCalls: logsCalls)
+      let isolated = try VirtualMachine(image, network, limits: limits, observer, logsCalls: logsCalls)
       machine = isolated
-      disk = HostedDisk(NodeFolder(path: isolated.root, fixed: image.paths))
+      let folder = NodeFolder(
+        path: isolated.root, base: MachineImage.workingFolder.dropFirst() + "/", fixed: image.paths)
+      observer.disk = HostedDisk(folder, model: fileSystem)
     case .shared(let run):
       let folder = run.folder(for: name)
-      machine = try VirtualMachine(folder: folder.path, limits: limits, logsCalls: logsCalls)
-      disk = HostedDisk(folder)
+      machine = try VirtualMachine(folder: folder.path, limits: limits, observer, logsCalls: logsCalls)
+      observer.disk = HostedDisk(folder, model: fileSystem)
     case .realTime(let run, let start):
-      let folder = run.folder(for: name)
-      machine = RealTimeMachine(folder: folder.path, since: start)
-      disk = HostedDisk(folder)
+      machine = RealTimeMachine(folder: run.folder(for: name).path, since: start)
     case .simulated: break
     }
     virtual = machine as? VirtualMachine
@@ -105,21 +115,51 @@ final class MachineHost: @unchecked Sendable {
   private func start(_ recovered: Recovered<FolderRecord>) throws {
     precondition(role == nil, "an incarnation ends before the next one starts")
     if machine == nil { try makeMachine() }
-    virtual?.setDisk(isFull: isDiskFull)
-    disk?.recover(recovered, losesWrites: !hasPower)
+    update(to: faults)
+    if recovered.isNewDisk { disk?.wipe() }
     if !hasPower || recovered.isNewDisk, let image, let root = virtual?.root {
       image.emptyTemporaryFolders(in: root)
     }
-    if recovered.isNewDisk { isSetUp = false }
+    if recovered.isNewDisk { (isSetUp, isDamaged) = (false, false) }
     hasPower = true
     diskErrorAt = nil
     recentOutput = RecentOutput()
     network.refusal = nil
+    for (damage, seed, fault) in exchange(&damages, with: []) {
+      for number in 0..<UInt64(damage.records) {
+        guard let sentence = disk?.damage(damage, seed: seed &+ number) else { break }
+        isDamaged = true
+        observer.news.append(.damaged(by: fault))
+        try log("(\(sentence))", isHighlighted: true)
+      }
+    }
+  }
+
+  /// Returns whether the processes have to run because of the change.
+  @discardableResult
+  func update(to state: HostState) -> Bool {
+    let releases = faults.holdsThreads && !state.holdsThreads
+    faults = state
+    virtual?.setDisk(isFull: state.disk.isFull)
+    disk?.isFull = state.disk.isFull
+    observer.errors = state.callErrors
+    if releases { virtual?.releaseThreads() }
+    return releases
+  }
+
+  func holdThread() -> Bool { role != nil && virtual?.holdThread() == true }
+
+  /// The processes have ended before. Returns a sentence for each loss.
+  func losePower(keeping survival: Survival, at time: Instant) -> [String] {
+    _ = end(losesPower: true)
+    disk?.clock = time
+    return disk?.losePower(keeping: survival) ?? []
   }
 
   /// Kills all processes, and returns the packets that close their connections.
   func end(losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
     role = nil
+    disk?.endProcesses()
     hasPower = !losesPower
     runAt = .never
     timerAt = .never
@@ -157,6 +197,7 @@ final class MachineHost: @unchecked Sendable {
     defer { swap(&effects, &buffer) }
     failure = nil
     network.stack.clock = context.monotonic
+    disk?.clock = clock
     do {
       try take(input, makeRole, &context)
       // Packets that arrive at the same moment share one turn of the processes, as they would share an interrupt.
@@ -188,18 +229,21 @@ final class MachineHost: @unchecked Sendable {
     case .message(.packet(let message), _): network.stack.receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
     case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)
-    case .timerFired: timerAt = .never
-    case .writeCompleted(let token): finish(token, succeeded: true)
-    case .writeFailed(let token): finish(token, succeeded: false)
+    case .timerFired(Self.timer): timerAt = .never
+    case .timerFired: runAt = clock
+    case .writeCompleted(let token), .writeFailed(let token): finish(token)
     case .request(let request, let operation): try role?.begin(operation, request, on: self)
     case .undelivered(.line, _), .connectionClosed, .workDone, .resources, .admin: break
     }
   }
 
-  private func finish(_ token: WriteToken, succeeded: Bool) {
-    guard let number = disk?.end(token) else { return }
-    virtual?.finish(number, succeeded: succeeded)
-    if !succeeded { diskErrorAt = clock }
+  private func finish(_ token: WriteToken) {
+    guard let (number, error) = disk?.takeResult(of: token) else { return }
+    virtual?.finish(number, error: error)
+    if error != 0 {
+      diskErrorAt = clock
+      observer.notes.append("(a sync fails)")
+    }
     runAt = clock
   }
 
@@ -209,6 +253,7 @@ final class MachineHost: @unchecked Sendable {
     guard let machine else { return }
     if virtual?.wakeSockets() == true { runAt = clock }
     // The processes run before packets are sent, so that their answers carry the acknowledgments.
+    var isHalted = false
     repeat {
       if runAt <= clock {
         let turn = machine.run(monotonic: clock.nanoseconds, wall: context.shownWall.nanoseconds)
@@ -216,13 +261,18 @@ final class MachineHost: @unchecked Sendable {
         doubt = turn.doubt
         // The simulation notes that the clock was read.
         if turn.readsWall { _ = context.wall }
-        if turn.lacksSpace { diskErrorAt = clock }
-        disk?.take(turn, virtual?.takeSyncs() ?? [], &effects)
+        if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskErrorAt = clock }
+        isHalted = turn.isHalted
+        for note in exchange(&observer.notes, with: []) { effects.append(.output(note, isHighlighted: true)) }
+        for token in disk?.takeSyncs(of: turn) ?? [] {
+          effects.append(.replace(FileID(0), with: FolderRecord()))
+          effects.append(.sync(token, directory: true))
+        }
         try role.advance(on: self)
       }
       for (message, to) in takePackets() { effects.send(message, to: to) }
       if virtual?.wakeSockets() == true { runAt = clock }
-    } while runAt <= clock
+    } while runAt <= clock && !isHalted
   }
 
   private func setTimer() {
@@ -287,8 +337,8 @@ final class MachineHost: @unchecked Sendable {
 
   // MARK: The end of a process
 
-  /// A program that cannot write is right to exit or to abort, but not to crash in another way.
-  var hasDiskError: Bool { diskErrorAt.map { clock - $0 <= Self.timeToExit } ?? false }
+  /// A program that cannot write, or whose files are damaged, is right to exit or to abort, but not to crash in another way.
+  var hasDiskError: Bool { isDamaged || diskErrorAt.map { clock - $0 <= Self.timeToExit } ?? false }
 
   /// Throws if a process of the program has crashed, or has reported a defect in these lines, and was not allowed to.
   ///

@@ -1,8 +1,10 @@
+import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineSockets
+import FaultlineStorage
 import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
@@ -39,12 +41,28 @@ extension Scenario {
     func programs(_ variant: Variant?) -> [MachineProgram] {
       hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
     }
-    for host in hosts { host.logsCalls = telemetry.logsCalls }
+    let places = WatchedPlaces(planned: faults.compactMap(\.place))
+    let listsPoints = telemetry.crashStates != nil
+    let changesFiles = faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
+    let needsModel = listsPoints || changesFiles || faults.contains { $0.place?.needsUnsynced == true }
+    for host in hosts {
+      host.logsCalls = telemetry.logsCalls
+      host.places = places
+      host.observer = MachineObserver(of: NodeID(UInt32(host.index)), places)
+      if host.index < cluster.nodes.count { host.observer.crashStates = telemetry.crashStates }
+      if needsModel { host.fileSystem = FileSystem(fileSystem, identifiesStates: listsPoints) }
+    }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
     plan.variants = variants.map(programs)
     plan.system = MachineSystem(hosts)
     return plan
   }
+}
+
+/// Stands for what a real process syncs on the simulated disk, which decides how long that takes and whether it fails.
+package struct FolderRecord: StoredRecord {
+  package var storedSize: Int { 16 }
+  package func fold(into digest: inout Digest) {}
 }
 
 /// What one host sends to another.
@@ -91,7 +109,39 @@ final class MachineSystem: OperatingSystem {
   }
 
   func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
-  func setDisk(of process: Int, isFull: Bool) { hosts[process].isDiskFull = isFull }
+  func update(_ process: Int, to state: HostState) -> Bool { hosts[process].update(to: state) }
+  func takeNews(of process: Int) -> [SystemNews] { exchange(&hosts[process].observer.news, with: []) }
+
+  func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome) {
+    hosts[process].disk?.end(token, outcome)
+  }
+
+  func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [String] {
+    hosts[process].losePower(keeping: survival, at: time)
+  }
+
+  func damage(_ process: Int, _ damage: Damage, seed: UInt64, by fault: Int) {
+    hosts[process].damages.append((damage, seed, fault))
+  }
+
+  func watch(_ place: FaultPlace, for occurrence: UInt32) { hosts[0].places.watch(place, for: occurrence) }
+  func unwatch(_ occurrence: UInt32) { hosts[0].places.unwatch(occurrence) }
+  func holdThread(of process: Int) -> Bool { hosts[process].holdThread() }
+}
+
+extension FaultPlace {
+  /// Rejects a place that the programs with these commands cannot have.
+  func check(_ field: Field, commands: [[String]]) throws(ScenarioError) {
+    if let line = field.inner("line") { _ = try Format<TextPattern>.pattern.read(line) }
+    // The machine code of such a program has functions too, but none with a dot in its name.
+    guard case .function(let name) = event, name.contains(".") else { return }
+    let words = commands.joined().flatMap { $0.split { $0.isWhitespace || $0 == "/" } }
+    let runtimes: [Substring] = ["java", "python", "python3", "node", "ruby", "perl", "erl", "dotnet"]
+    guard let runtime = words.first(where: runtimes.contains) else { return }
+    throw (field.inner("function") ?? field).error(
+      "the functions of a program that \(runtime) runs are no machine code, and cannot be places; "
+        + "expected a system call or a line of its output")
+  }
 }
 
 /// The names and addresses of the hosts of a run. Nodes have the addresses from 10.0.0.1 on, and clients from 10.1.0.1 on.

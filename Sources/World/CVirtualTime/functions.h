@@ -77,7 +77,8 @@ bool write_buffers(const thread *, const buffers *, const void *bytes, size_t co
 typedef struct {
   uint64_t device, inode, offset;
 } shared_place;
-shared_place find_shared_place(const process *, pointer);
+/// `file` is room for `PATH_MAX` bytes that gets the path of the file, or a null pointer.
+shared_place find_shared_place(const process *, pointer, char *file);
 uint64_t next_random(vt_program *);
 /// Returns the number of bytes, or -EFAULT.
 int64_t fill_randomly(thread *, buffers *);
@@ -135,6 +136,24 @@ bool looks_too_often(thread *, int weight);
 bool waits_in_loop(thread *);
 /// The same for a thread that has waited in such a loop.
 bool stays_in_loop(thread *);
+
+// places.c
+/// Tells the observer of the place before the thread's call. Returns WAITS if the machine halts there, a negative `errno` if the call
+/// has to fail, SHORT if a write has to be short, and otherwise 0. The paths are absolute, and may be null pointers.
+int64_t begin_action(thread *, vt_action, const char *path, const char *other_path);
+#define SHORT 1
+/// The same for a call on a descriptor. Only files on the disk have places.
+int64_t begin_file_action(thread *, vt_action, const open_file *);
+/// Tells the observer of the place after the thread's call, if it has one.
+void end_action(thread *);
+void note_output(thread *, const char *bytes, size_t count);
+/// Sets breakpoints at the observer's functions in a file. The bytes from `offset` on are mapped at `start`. A size of 0 stands for
+/// the whole executable file, which is `start` bytes away from its own addresses.
+void set_breakpoints(thread *, int descriptor, pointer start, uint64_t offset, size_t size);
+/// Handles SIGTRAP. Returns false if no breakpoint has caused it. The thread may wait afterwards.
+bool reaches_breakpoint(thread *);
+/// Executes the instruction at the thread's breakpoint.
+void leave_breakpoint(thread *);
 
 // instructions.c
 /// Carries out an instruction that has raised this signal because it tells time, chance or identity. Returns false for any other.
@@ -289,16 +308,19 @@ void forget_files(thread *);
 bool has_ready_file(thread *);
 
 // disk.c
-/// Notes that these bytes are about to change. Returns 0, or a negative `errno` if they cannot.
-int64_t note_change(thread *, const open_file *, int64_t from, int64_t until);
+bool is_on_disk(const vt_machine *, const open_file *);
+/// Tells the observer, if it is interested.
+void report_change(vt_machine *, vt_change);
+/// The file has just got this size.
+void note_size(vt_machine *, const open_file *, int64_t size);
 int64_t write_to_file(thread *, const open_file *, const transfer *);
 /// Lets the host itself write. An offset of -1 stands for the position of the descriptor.
 int64_t write_for(thread *, const open_file *, const void *bytes, size_t count, int64_t offset);
 /// Whether each write with these `RWF_` flags is also a sync.
 bool syncs_writes(const open_file *, int file_flags);
-/// Asks the library's caller to make a file durable; all files if there is none. Returns a null pointer if it is not on the disk.
+/// Asks the library's caller to make the data of a file durable. Returns a null pointer if it is not on the disk.
 pending_sync *request_sync(vt_machine *, const open_file *, void *owner, void (*finish)(pending_sync *));
-/// The thread's call returns `result` once the file is durable.
+/// The thread has written to a file, and its call returns `result` once that is durable.
 int64_t wait_for_sync(thread *, const open_file *, int64_t result);
 void cancel_syncs(vt_machine *, const void *owner);
 

@@ -102,6 +102,9 @@ typedef struct {
   /// Whether the kernel has carried out a call in its place, whether with other registers, and with which result.
   bool is_performed, has_other_registers;
   int64_t kernel_result;
+  /// Whether the observer has been told of the place before it, and whether it is owed the one after it.
+  bool is_announced, has_place;
+  vt_action action;
   /// For a call that starts a thread: its flags, and `thread.cleared` of the new one.
   uint64_t clone_flags;
   pointer clone_cleared;
@@ -168,6 +171,13 @@ struct thread {
   finding finding;
   int64_t processor_time;
 
+  /// The two paths of its call's place, each with a zero byte.
+  buffer place_paths;
+  /// Whether the caller holds it.
+  bool is_held;
+  /// The address of the breakpoint at which it stands; 0 if there is none.
+  pointer breakpoint;
+
   /// FUTEX
   pointer futex;
   uint32_t futex_bits, futex_value;
@@ -214,6 +224,11 @@ struct process {
   uint64_t read_signals;
   struct rlimit limits[RLIM_NLIMITS];
   int nice, created_timers, exit_code;
+  /// Those in its memory; see places.c.
+  buffer breakpoints;
+  /// The goroutine that is or was held, until it goes on; 0 if there is none.
+  pointer goroutine;
+  bool holds_goroutine;
   process *next;
 };
 
@@ -233,6 +248,8 @@ struct vt_program {
   } streams[3];
   uint64_t random, shuffle, timestamps;
   bool shuffles_threads;
+  /// With random threads, one call in 2^this is delayed.
+  int delay_bits;
   /// How often its threads may look at the clock or for input in vain before time passes.
   int most_looks;
   vt_status status;
@@ -273,9 +290,8 @@ struct inode {
   /// Readings of the wall clock. They are not valid before `touch`.
   bool has_times;
   int64_t accessed, modified, changed, born;
-  /// The bytes that may have changed since the last sync. All may have if the file was mapped for writing.
-  int64_t changed_from, changed_until;
-  bool is_mapped;
+  /// How often it has changed, and how many of these changes a sync has covered.
+  uint64_t changes, synced_changes;
   /// The measurement of memory that has counted it last.
   uint64_t measured_tick;
 };
@@ -316,11 +332,12 @@ typedef struct {
 
 /// A file that the library's caller is to make durable.
 typedef struct pending_sync {
-  vt_sync sync;
-  /// The file, and the host's descriptor of it; a null pointer and -1 for all files.
-  inode *inode;
-  int copy;
-  bool is_told;
+  uint64_t number;
+  /// Whether the program is told of an error.
+  bool may_fail;
+  /// If the file is a folder: its inode, and its `changes` when the sync began.
+  inode *folder;
+  uint64_t changes;
   /// The thread that waits, or the context of an asynchronous request.
   void *owner;
   /// Gets the event, whose `res` is the result.
@@ -394,6 +411,11 @@ struct vt_machine {
   int patience;
   size_t most_threads, most_memory;
   vt_state state;
+  vt_observer observer;
+  vt_interest interest;
+  /// Whether the observer has halted the machine, and at which thread. The thread stays until the next turn.
+  bool is_halted;
+  thread *halted;
   struct watch *watch;
   buffer lists[VT_LIST_COUNT];
   /// Room for `MOST_BYTES` on their way from one descriptor to another.

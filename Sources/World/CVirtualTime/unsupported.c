@@ -30,8 +30,10 @@ void vt_end(vt_machine *machine, vt_program *program) {}
 void vt_write(vt_program *program, const char *bytes, size_t count) {}
 size_t vt_read(vt_program *program, int stream, const char **bytes) { return 0; }
 const char *vt_call_name(int call) { return 0; }
-bool vt_next_sync(vt_machine *machine, vt_sync *sync) { return false; }
-void vt_finish_sync(vt_machine *machine, uint64_t number, bool succeeded) {}
+void vt_observe(vt_machine *machine, vt_interest interest) {}
+bool vt_hold(vt_machine *machine) { return false; }
+void vt_release_held(vt_machine *machine) {}
+void vt_finish_sync(vt_machine *machine, uint64_t number, int error) {}
 void vt_set_disk_full(vt_machine *machine, bool is_full) {}
 void vt_wake_socket(vt_machine *machine, int socket) {}
 #endif

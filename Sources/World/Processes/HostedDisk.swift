@@ -1,67 +1,274 @@
+import CFaultlineVirtualTime
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineStorage
+import FaultlineWorld
+import Foundation
 
-/// Stands for the files of a process on the simulated disk, which decides what a crash leaves of them. The files
-/// themselves are in a real folder.
-package struct FolderRecord: StoredRecord {
-  /// The number of the sync to which the files were durable.
-  let generation: UInt64
-  /// Whether the record also stands for what was written since.
-  let hasLaterWrites: Bool
-
-  package var storedSize: Int { 16 }
-  package func fold(into digest: inout Digest) { digest.fold(generation, hasLaterWrites ? 1 : 0) }
-}
-
-/// Turns the syncs of real processes into syncs of the simulated disk, so that its faults apply to them.
+/// The disk of real processes. Their files are in a real folder, and a model follows each change to know what is durable.
 package final class HostedDisk {
-  private static let file = FileID(0)
+  private struct Sync {
+    /// The machine's number for it; nil if no thread waits for it.
+    let number: UInt64?
+    /// 0 stands for all files.
+    var inode: UInt64 = 0
+    var upTo: UInt64 = 0
+    var error: Int32 = 0
+  }
+
+  /// How often the mapped files are compared with the model, so that old changes of them are written back too.
+  private static let mappingInterval = Nanoseconds.seconds(5)
 
   package let folder: NodeFolder
-  /// The number of syncs so far, in all incarnations.
+  /// nil if nothing can be lost in this run.
+  private let empty: FileSystem?
+  private var model: FileSystem?
+  private var nodes: [UInt64: FileSystem.Node] = [:]
+  /// A descriptor for each file that programs can change without a system call.
+  private var mapped: [FileSystem.Node: Int32] = [:]
+  private var mappingsReadAt = Instant.zero
+  private var begun: [Sync] = []
+  private var syncs: [UInt64: Sync] = [:]
   private var generation: UInt64 = 0
-  /// The process's number for each sync that has not ended, by generation.
-  private var syncs: [UInt64: UInt64] = [:]
-  /// Whether the disk has a record of what was written since the last sync.
-  private var hasLaterWrites = false
+  /// Whether the setup command runs. Its work is repeated after a crash, so it has no places and loses nothing.
+  package private(set) var isBeingSetUp = false
+  package var isFull = false
+  package var clock = Instant.zero {
+    didSet {
+      // The programs have changed their mappings before the clock has advanced.
+      if !mapped.isEmpty, model != nil, clock - mappingsReadAt >= Self.mappingInterval {
+        mappingsReadAt = clock
+        forgetMappings { model?.files[$0] == nil }
+        readMappings(into: &model!)
+      }
+      model?.clock = clock
+    }
+  }
 
-  package init(_ folder: NodeFolder) { self.folder = folder }
+  /// - Parameter model: an empty one; nil if the power never fails.
+  package init(_ folder: NodeFolder, model: FileSystem?) {
+    self.folder = folder
+    empty = model
+    makeDurable()
+  }
 
-  /// Changes the folder as the end of the last incarnation has changed the simulated disk.
-  ///
-  /// - Parameter losesWrites: whether what was not synced is lost.
-  package func recover(_ disk: Recovered<FolderRecord>, losesWrites: Bool) {
+  deinit { forgetMappings() }
+
+  var followsChanges: Bool { model != nil }
+  /// Changes of mapped files are not noticed at once, so they are taken to exist.
+  var hasUnsyncedChanges: Bool { model?.isClean == false || !mapped.isEmpty }
+
+  // MARK: Incarnations
+
+  /// Takes all files as they are to be on the disk.
+  package func makeDurable() {
+    isBeingSetUp = false
+    forgetMappings()
+    model = empty
+    model?.clock = clock
+    if model != nil { nodes = folder.read(into: &model!) }
+  }
+
+  /// Removes all files, as if the disk had been replaced.
+  package func wipe(forSetup: Bool = false) {
+    folder.wipe()
+    makeDurable()
+    isBeingSetUp = forSetup
+    if forSetup { model = nil }
+  }
+
+  /// Creates or replaces a durable file in the working folder.
+  package func create(_ name: String, _ text: String) throws {
+    let (inode, parent) = try folder.create(name, in: MachineImage.workingFolder, text)
+    guard let parent = nodes[parent],
+      let node = model?.add(mode: S_IFREG | 0o600, content: SparseBytes(Array(text.utf8)))
+    else { return }
+    nodes[inode] = node
+    model?.link(node, as: FileSystem.Entry(Array(name.utf8), in: parent), isDurable: true)
+  }
+
+  /// The processes have ended. What they have written stays in the page cache.
+  package func endProcesses() {
+    if model != nil { readMappings(into: &model!) }
+    forgetMappings()
+    begun = []
     syncs = [:]
-    hasLaterWrites = false
-    guard !disk.isNewDisk else { return folder.wipe() }
-    if disk.restarts > 0, losesWrites { folder.restore(to: disk[Self.file].prefix.last?.generation ?? 0) }
   }
 
-  /// Passes on what processes have done to their files in a turn.
-  package func take<P: Program>(_ turn: ProcessTurn, _ new: [ProcessSync], _ effects: inout Effects<P>)
-  where P.Record == FolderRecord {
-    if turn.writesFiles, !hasLaterWrites {
-      hasLaterWrites = true
-      effects.append(.append(FolderRecord(generation: generation, hasLaterWrites: true), to: Self.file))
+  /// Changes the files, and returns a sentence for each loss.
+  package func losePower(keeping survival: Survival) -> [String] {
+    guard let present = model else { return [] }
+    let state = present.crash(keeping: survival, base: folder.base)
+    folder.change(from: present, to: state)
+    makeDurable()
+    return state.losses.map(\.sentence)
+  }
+
+  /// The states that a crash could leave now: that of the processes alone, and those of a loss of power.
+  ///
+  /// - Parameter parts: the number of states besides those with nothing and with everything.
+  func crashStates(parts: Int) -> [CrashPoint.State] {
+    guard var model else { return [] }
+    readMappings(into: &model)
+    let numbers = (0..<parts).map { UInt32(truncatingIfNeeded: Int(model.changes) * parts + $0) }
+    let survivals: [Survival?] = [nil, .nothing] + (model.isClean ? [] : numbers.map { .part($0) })
+    // Only a crash of the processes keeps the pages of a failed sync.
+    let cached = model.hasUnwrittenPages ? model.changes : 0
+    return survivals.map { survival in
+      let identity = model.crash(keeping: survival ?? .everything).identity
+      return CrashPoint.State(survival: survival, identity: survival == nil ? identity &+ cached : identity)
     }
+  }
+
+  /// Damages one of the files that match. Returns a sentence about it; nil if there is none.
+  package func damage(_ damage: Damage, seed: UInt64) -> String? {
+    guard var model else { return nil }
+    var dice = Digest()
+    func draw(below bound: Int) -> Int {
+      dice.fold(seed)
+      return Int(dice.words.low % UInt64(bound))
+    }
+    let files = Set(model.names.values).sorted().filter { node in
+      let (path, file) = (model.path(of: node), model.files[node])
+      let matches =
+        damage.path.map(folder.shown(path).isMatched(by:)) ?? (path.hasPrefix(folder.base) && !folder.isGiven(path))
+      return matches && file?.size ?? 0 > 0 && file.map { $0.mode & S_IFMT } == S_IFREG
+    }
+    guard !files.isEmpty else { return nil }
+    // The damage is on the disk, so the earlier changes have to be there too.
+    model.sync(nil, upTo: model.changes)
+    let (before, node) = (model, files[draw(below: files.count)])
+    var content = model.content(of: node)
+    // Servers reserve large files, whose zeros nobody reads.
+    let used = content.pages.keys.sorted()
+    let page = used.isEmpty ? 0 : used[draw(below: used.count)]
+    let bytes = Array(content.page(page))
+    let offset = page * SparseBytes.pageSize + draw(below: (bytes.lastIndex { $0 != 0 } ?? 0) + 1)
+    let what: String
+    switch damage.kind ?? .flip {
+    case .flip:
+      content.write([bytes[offset % SparseBytes.pageSize] ^ 1 << UInt8(draw(below: 8))], at: offset)
+      what = "has a flipped bit at offset \(offset)"
+    case .zero:
+      let start = offset - offset % FileSystem.sectorSize
+      content.write(SparseBytes.zeros.prefix(min(FileSystem.sectorSize, content.size - start)), at: start)
+      what = "has a sector of zeros at offset \(start)"
+    case .truncate:
+      what = "was cut from \(content.size) to \(HumanFormat.count(UInt64(offset), "byte"))"
+      content.resize(to: offset)
+    case .remove:
+      for (entry, _) in model.names.filter({ $0.value == node }) { model.unlink(entry) }
+      what = "was removed"
+    }
+    model.update(node, to: content)
+    folder.change(from: before, to: model.crash(keeping: .everything))
+    makeDurable()
+    return "\(folder.shown(before.path(of: node))) \(what)"
+  }
+
+  // MARK: Changes
+
+  func take(_ change: vt_change) {
+    if change.kind == VT_SYNC_BEGUN { return beginSync(change) }
+    guard model != nil else { return }
+    let (entry, other) = (entry(change.name), entry(change.other_name))
+    let bytes = [UInt8](UnsafeRawBufferPointer(start: change.bytes, count: change.bytes == nil ? 0 : change.count))
+    if change.kind == VT_CREATED {
+      // Two threads can open a new file at the same moment.
+      if let entry, model!.names[entry] != nil { return }
+      nodes[change.inode] = model!.add(mode: change.mode, content: SparseBytes(bytes))
+    }
+    switch (change.kind, nodes[change.inode], entry, other) {
+    case (VT_CREATED, let node?, let entry?, _), (VT_LINKED, let node?, let entry?, _): model!.link(node, as: entry)
+    case (VT_REMOVED, _, let entry?, _), (VT_RENAMED, _, let entry?, nil): model!.unlink(entry)
+    case (VT_RENAMED, _, nil, let new?): model!.unlink(new)
+    case (VT_RENAMED, _, let old?, let new?):
+      if let node = model!.names[old] { readMappings(of: node, into: &model!) }
+      model!.rename(old, to: new)
+    case (VT_EXCHANGED, _, let old?, let new?): model!.rename(old, to: new, exchanges: true)
+    case (VT_WRITTEN, let node?, _, _): model!.write(bytes, at: Int(change.offset), to: node)
+    case (VT_RESIZED, let node?, _, _): model!.resize(node, to: Int(change.offset))
+    case (VT_ZEROED, let node?, _, _): model!.zero(Int(change.offset)..<Int(change.offset) + change.count, of: node)
+    case (VT_MODE_CHANGED, let node?, _, _): model!.change(node, mode: change.mode)
+    case (VT_MAPPED, let node?, _, _) where mapped[node] == nil:
+      mapped[node] = open("/proc/self/fd/\(change.descriptor)", O_RDONLY | O_CLOEXEC)
+    default: break
+    }
+  }
+
+  private func entry(_ name: vt_name) -> FileSystem.Entry? {
+    guard let text = name.name, let folder = nodes[name.folder] else { return nil }
+    return FileSystem.Entry([UInt8](UnsafeRawBufferPointer(start: text, count: strlen(text))), in: folder)
+  }
+
+  /// - Parameter only: nil stands for all files.
+  private func readMappings(of only: FileSystem.Node? = nil, into model: inout FileSystem) {
+    for (node, file) in mapped.sorted(by: <) where node == only ?? node && file >= 0 {
+      model.update(node, to: NodeFolder.content(of: file))
+    }
+  }
+
+  private func forgetMappings(where isOver: (FileSystem.Node) -> Bool = { _ in true }) {
+    for (node, file) in mapped where isOver(node) {
+      close(file)
+      mapped[node] = nil
+    }
+  }
+
+  // MARK: Syncs
+
+  private func beginSync(_ change: vt_change) {
+    if model != nil { readMappings(of: nodes[change.inode], into: &model!) }
+    begun.append(
+      Sync(
+        number: change.sync, inode: change.inode, upTo: model?.changes ?? 0,
+        error: change.error))
+  }
+
+  /// Returns a token for each sync that processes have begun in a turn.
+  package func takeSyncs(of turn: ProcessTurn) -> [WriteToken] {
     // This sync fails, which is how the ledger learns that the full disk had an effect.
-    if turn.lacksSpace { beginSync(&effects) }
-    for sync in new {
-      beginSync(&effects)
-      folder.copy(sync, generation: generation)
-      syncs[generation] = sync.number
+    if turn.lacksSpace { begun.append(Sync(number: nil)) }
+    return exchange(&begun, with: []).map { sync in
+      generation += 1
+      syncs[generation] = sync
+      return WriteToken(generation)
     }
   }
 
-  private func beginSync<P: Program>(_ effects: inout Effects<P>) where P.Record == FolderRecord {
-    generation += 1
-    effects.append(.replace(Self.file, with: FolderRecord(generation: generation, hasLaterWrites: false)))
-    effects.append(.sync(WriteToken(generation), directory: true))
-    hasLaterWrites = false
+  /// A sync has reached the disk.
+  package func end(_ token: WriteToken, _ outcome: SyncOutcome) {
+    guard var sync = syncs[token.rawValue], sync.number != nil else { return }
+    if outcome == .failed, sync.error == 0 { sync.error = isFull ? ENOSPC : EIO }
+    syncs[token.rawValue] = sync
+    guard sync.inode != 0 else {
+      // `sync` cannot report an error, so a program could not know of one.
+      if outcome != .lost { model?.sync(nil, upTo: sync.upTo) }
+      return
+    }
+    guard let node = nodes[sync.inode] else { return }
+    if sync.error == 0, outcome == .written { model?.sync(node, upTo: sync.upTo) }
+    guard sync.error == EIO else { return }
+    model?.failSync(node, upTo: sync.upTo)
+    // The other syncs of the file have waited for the same pages.
+    for (generation, other) in syncs where other.inode == sync.inode && generation > token.rawValue {
+      syncs[generation]?.error = EIO
+    }
   }
 
-  /// Returns the process's number for a sync that has ended; nil if no process waits for it.
-  package func end(_ token: WriteToken) -> UInt64? { syncs.removeValue(forKey: token.rawValue) }
+  /// Returns the machine's number for a sync that has ended, and its `errno` or 0; nil if no thread waits for it.
+  package func takeResult(of token: WriteToken) -> (number: UInt64, error: Int32)? {
+    guard let sync = syncs.removeValue(forKey: token.rawValue), let number = sync.number else { return nil }
+    return (number, sync.error)
+  }
+}
+
+extension String {
+  /// Whether a pattern of the shell matches this path, or its end after a slash. A star matches slashes too.
+  func isMatched(by pattern: String) -> Bool {
+    fnmatch(pattern, self, 0) == 0 || fnmatch("*/" + pattern, self, 0) == 0
+  }
 }
 
 extension Purpose {

@@ -99,22 +99,12 @@ package struct ProcessTurn {
   /// When the process has something to do again, on its monotonic clock in nanoseconds; nil if only input can wake it.
   package let next: Int64?
   package var readsWall = false
-  package var writesFiles = false
+  /// Whether the turn has ended at a place, before all threads wait.
+  package var isHalted = false
   /// Whether a write has failed because the disk is full.
   package var lacksSpace = false
   /// Why the same seed may give another run; nil if it cannot.
   package let doubt: String?
-}
-
-/// A file that a process wants to be durable. One of its threads waits until `finish(_:succeeded:)`.
-package struct ProcessSync {
-  package let number: UInt64
-  /// A path under which the file can be read now; empty if it has to be found by its inode.
-  let path: String
-  /// 0 if this is about all files.
-  let inode: UInt64
-  /// All other bytes are as they were at the last sync.
-  let changed: Range<Int>
 }
 
 package struct ProcessError: Error, CustomStringConvertible {

@@ -1,4 +1,5 @@
 import CFaultlineVirtualTime
+import FaultlineStorage
 import Foundation
 
 /// The temporary folder of a run, with folders for each process. It is removed with the object.
@@ -29,7 +30,8 @@ package final class RunFolder {
   }
 
   package func folder(for node: String) -> NodeFolder {
-    NodeFolder(path: "\(path)/\(node)", links: "\(path)/\(node).synced")
+    try? FileManager.default.createDirectory(atPath: "\(path)/\(node)", withIntermediateDirectories: true)
+    return NodeFolder(path: "\(path)/\(node)")
   }
 
   /// A folder for the temporary files of a node. If nodes shared one, they would find each other's files there.
@@ -40,169 +42,259 @@ package final class RunFolder {
   }
 }
 
-/// The files of a node, which survive its restarts. Each sync of a file copies the pages that have changed, so that a power
-/// failure can undo what was not durable. Other file systems that are mounted in the folder are no part of it.
+/// The real files of a node, which survive its restarts. Other file systems that are mounted in the folder are no part of it.
+/// It is only used while no process of the node runs.
 package final class NodeFolder {
-  /// A file as it was at a sync. Pages that are missing consist of zeros.
-  private struct Copy {
-    var size = 0
-    var pages: [Int: [UInt8]] = [:]
+  private typealias Name = [UInt8]
+  /// The names from the root on, each with the file that it stands for.
+  private typealias Path = [Step]
+  private struct Step: Hashable {
+    let name: Name
+    let node: FileSystem.Node
   }
-
-  private static let pageSize = 4_096
-  /// Older syncs cannot be undone beyond this number of pages.
-  private static let mostOldPages = 65_536
 
   package let path: String
-  private let links: String?
+  /// The path from the root to the working folder, with a slash at its end; empty if they are the same.
+  let base: String
   private let fixed: Set<String>
-  /// By inode, since a file can be renamed.
-  private var copies: [UInt64: Copy] = [:]
-  /// What each sync has replaced in `copies`, because a sync can fail or be lost. In ascending order of generation.
-  private var replaced: ArraySlice<(generation: UInt64, inode: UInt64, size: Int, pages: [(Int, [UInt8]?)])> = []
-  private var oldPages = 0
+  private var given: Set<String> = []
 
-  /// - Parameters:
-  ///   - links: a folder that gets a link to each file with a copy, so that no other file can get its inode; nil if the
-  ///     file system does not reuse inodes.
-  ///   - fixed: the relative paths of files and folders that are neither restored nor removed.
-  package init(path: String, links: String? = nil, fixed: Set<String> = []) {
+  /// - Parameter fixed: the relative paths of files and folders that are never removed.
+  package init(path: String, base: String = "", fixed: Set<String> = []) {
     self.path = path
-    self.links = links
+    self.base = base
     self.fixed = fixed
-    for case let folder? in [path, links] where !FileManager.default.fileExists(atPath: folder) {
-      try? FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    }
   }
 
-  /// Copies the content of what the process wants to be durable. Generations ascend.
-  package func copy(_ sync: ProcessSync, generation: UInt64) {
-    guard sync.path.isEmpty else { return copy(sync.path, sync.inode, sync.changed, generation) }
-    eachFile { if sync.inode == 0 || sync.inode == $1 { copy($0, $1, 0..<Int.max, generation) } }
+  /// A path from the root as programs name it.
+  func shown(_ path: String) -> String { path.hasPrefix(base) ? String(path.dropFirst(base.count)) : "/" + path }
+  /// Whether the file is one of the scenario.
+  func isGiven(_ path: String) -> Bool { given.contains(path) }
+
+  /// Reads a whole file. Holes are skipped, because servers reserve large files.
+  static func content(of file: Int32) -> SparseBytes {
+    let (size, seekData) = (SparseBytes.pageSize, Int32(3))
+    var content = SparseBytes()
+    var offset = lseek(file, 0, seekData)
+    while offset >= 0 {
+      offset -= offset % size
+      var page = SparseBytes.zeros
+      // A missing page would look like a loss of data by the program.
+      guard pread(file, &page, size, offset) >= 0 else { vt_fail("reading a file of a node") }
+      if memcmp(page, SparseBytes.zeros, size) != 0 { content.write(page[...], at: offset) }
+      offset = lseek(file, offset + size, seekData)
+    }
+    content.resize(to: min(lseek(file, 0, SEEK_END), 1 << 62))
+    return content
   }
 
-  /// Makes all files durable as they are, whatever becomes of earlier syncs.
-  package func makeDurable() {
-    eachFile { copy($0, $1, 0..<Int.max, 0) }
-    replaced = []
-    oldPages = 0
-  }
-
-  private func copy(_ path: String, _ inode: UInt64, _ changed: Range<Int>, _ generation: UInt64) {
-    let file = open(path, O_RDONLY | O_CLOEXEC)
-    // A missing copy would look like a loss of data by the program.
-    guard file >= 0 else { vt_fail("reading a file that a program has synced") }
-    defer { close(file) }
-    let (size, isNew) = (min(lseek(file, 0, SEEK_END), 1 << 62), copies[inode] == nil)
-    if isNew, let links { linkat(AT_FDCWD, path, AT_FDCWD, "\(links)/\(inode)", AT_SYMLINK_FOLLOW) }
-    var copy = copies.removeValue(forKey: inode) ?? Copy()
-    let bytes = isNew || size < copy.size ? 0..<max(size, copy.size) : changed.clamped(to: 0..<size)
-    let numbers = bytes.lowerBound / Self.pageSize..<((bytes.upperBound - 1) / Self.pageSize + 1)
-    let pages = Self.read(numbers, of: file)
-    let known = numbers.count < copy.pages.count ? Array(numbers) : copy.pages.keys.filter(numbers.contains)
-    var old: [(Int, [UInt8]?)] = []
-    for number in Set(known).union(pages.keys) where copy.pages[number] != pages[number] {
-      old.append((number, exchange(&copy.pages[number], with: pages[number])))
-    }
-    replaced.append((generation, inode, exchange(&copy.size, with: size), old))
-    copies[inode] = copy
-    oldPages += old.count
-    while oldPages > Self.mostOldPages, replaced.count > 64 { oldPages -= replaced.removeFirst().pages.count }
-  }
-
-  /// Reads those of the pages that do not consist of zeros. Holes are skipped, because servers reserve large files.
-  private static func read(_ numbers: Range<Int>, of file: Int32) -> [Int: [UInt8]] {
-    let (zeros, seekData) = ([UInt8](repeating: 0, count: pageSize), Int32(3))
-    var pages: [Int: [UInt8]] = [:]
-    var offset = lseek(file, numbers.lowerBound * pageSize, seekData)
-    while offset >= 0, case let number = offset / pageSize, number < numbers.upperBound {
-      var page = zeros
-      guard pread(file, &page, pageSize, number * pageSize) >= 0 else {
-        vt_fail("reading a file that a program has synced")
-      }
-      if memcmp(page, zeros, pageSize) != 0 { pages[number] = page }
-      offset = lseek(file, (number + 1) * pageSize, seekData)
-    }
-    return pages
-  }
-
-  /// Restores each file to its last copy up to this generation. The names of files count as durable, so a file without a
-  /// copy becomes empty.
-  package func restore(to generation: UInt64) {
-    while let last = replaced.last, last.generation > generation {
-      copies[last.inode]?.size = last.size
-      for (number, page) in last.pages { copies[last.inode]?.pages[number] = page }
-      oldPages -= replaced.removeLast().pages.count
-    }
-    eachFile { path, inode in
-      let (copy, file) = (copies[inode] ?? Copy(), open(path, O_WRONLY | O_TRUNC | O_CLOEXEC))
-      let isWritten = copy.pages.allSatisfy { pwrite(file, $1, $1.count, $0 * Self.pageSize) == $1.count }
-      guard isWritten, ftruncate(file, copy.size) == 0, close(file) == 0 else {
-        vt_fail("restoring a file after a loss of power")
-      }
-    }
+  /// Adds all files to an empty model as durable ones. Returns their nodes by inode.
+  func read(into model: inout FileSystem) -> [UInt64: FileSystem.Node] {
+    var nodes: [UInt64: FileSystem.Node] = [:]
+    walk(before: { found in
+      guard let parent = nodes[found.folderInode] else { return nodes[UInt64(found.status.st_ino)] = 0 }
+      let node = nodes[UInt64(found.status.st_ino)] ?? model.add(mode: found.status.st_mode, content: found.content)
+      nodes[UInt64(found.status.st_ino)] = node
+      model.link(node, as: FileSystem.Entry(found.name, in: parent), isDurable: true)
+    })
+    return nodes
   }
 
   /// Removes all files, as if the disk had been replaced.
-  package func wipe() {
-    for case let folder? in [path, links] {
-      walk(folder) { path, _ in
-        // A folder stays if it has a fixed entry.
-        guard remove(path) == 0 || errno == ENOTEMPTY else { vt_fail("removing the files of a node") }
-      }
-    }
-    copies = [:]
-    replaced = []
-    oldPages = 0
+  func wipe() {
+    walk(after: { found in
+      guard !found.path.isEmpty, !fixed.contains(found.path) else { return }
+      let result = unlinkat(found.folder, found.name.text, found.kind == S_IFDIR ? AT_REMOVEDIR : 0)
+      // A folder stays if it has a fixed entry.
+      guard result == 0 || errno == ENOTEMPTY else { vt_fail("removing the files of a node") }
+    })
   }
 
-  /// Creates or replaces a file, and makes it durable. It belongs to the owner of its folder.
+  /// Creates or replaces a file. It belongs to the owner of its folder. Returns the inodes of both.
   ///
   /// - Parameter subfolder: a folder directly in this one, with a slash before its name.
-  package func create(_ name: String, in subfolder: String, _ text: String) throws {
+  func create(_ name: String, in subfolder: String, _ text: String) throws -> (file: UInt64, folder: UInt64) {
     // A program could put a link in the place of its folder. For this process, the link would lead to real files.
     let folder = open(path + subfolder, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
     defer { close(folder) }
     unlinkat(folder, name, 0)
     let file = openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-    var status = stat()
-    guard file >= 0, fstat(folder, &status) == 0, fchown(file, status.st_uid, status.st_gid) == 0 else {
+    var (outer, status) = (stat(), stat())
+    guard file >= 0, fstat(folder, &outer) == 0, fchown(file, outer.st_uid, outer.st_gid) == 0 else {
       throw ProcessError(description: "cannot create '\(name)': \(String(cString: strerror(errno)))")
     }
     let handle = FileHandle(fileDescriptor: file, closeOnDealloc: true)
     try handle.write(contentsOf: Array(text.utf8))
     fstat(file, &status)
-    copy("\(path)\(subfolder)/\(name)", UInt64(status.st_ino), 0..<Int.max, 0)
-    // No later loss of power undoes this copy.
-    replaced.removeAll { $0.inode == status.st_ino }
     try handle.close()
+    given.insert(base + name)
+    return (UInt64(status.st_ino), UInt64(outer.st_ino))
   }
 
-  /// Calls `body` with the path and the inode of each regular file.
-  private func eachFile(_ body: (String, UInt64) -> Void) {
-    walk(path) { path, status in
-      if status.st_mode & S_IFMT == S_IFREG { body(path, UInt64(status.st_ino)) }
+  // MARK: Crash states
+
+  /// Changes the real files, which are as programs see them in the model, into those of a state.
+  func change(from model: FileSystem, to state: CrashState) {
+    let (old, new) = (Self.paths(in: model.names, model), Self.paths(in: state.names, model))
+    let moved = Set(Set(old).symmetricDifference(new).map { $0[$0.count - 1].node })
+    func mode(_ node: FileSystem.Node) -> mode_t { model.files[node]?.mode ?? 0 }
+    func isClosed(_ node: FileSystem.Node) -> Bool { mode(node) != mode(node).opened }
+    func each(
+      _ paths: [Path], where isMeant: (FileSystem.Node) -> Bool, _ body: (Int32, [CChar], FileSystem.Node) -> Void
+    ) {
+      for path in paths where isMeant(path[path.count - 1].node) {
+        let folder = openFolder(path.dropLast())
+        body(folder, path[path.count - 1].name.text, path[path.count - 1].node)
+        close(folder)
+      }
+    }
+    each(old, where: isClosed) { fchmodat($0, $1, mode($2).opened, 0) }
+    // A file whose names differ waits in the root meanwhile, so that it keeps its inode, its times and its attributes.
+    let root = openFolder([])
+    defer { close(root) }
+    func spareName(_ node: FileSystem.Node) -> String { ".faultline-restore-\(node)" }
+    var spare: Set<FileSystem.Node> = []
+    each(old.reversed(), where: moved.contains) { folder, name, node in
+      if spare.insert(node).inserted {
+        renameat(folder, name, root, spareName(node))
+      } else {
+        unlinkat(folder, name, 0)
+      }
+    }
+    each(new, where: moved.contains) { folder, name, node in
+      if mode(node) & S_IFMT == S_IFDIR {
+        if spare.remove(node) == nil { return Self.make(name, in: folder, mode: mode(node).opened, SparseBytes()) }
+        renameat(root, spareName(node), folder, name)
+        return
+      }
+      if spare.insert(node).inserted {
+        Self.make(Array(spareName(node).utf8).text, in: root, mode: mode(node).opened, model.content(of: node))
+      }
+      if linkat(root, spareName(node), folder, name, 0) != 0 { vt_fail("restoring a name after a loss of power") }
+    }
+    for node in spare { unlinkat(root, spareName(node), mode(node) & S_IFMT == S_IFDIR ? AT_REMOVEDIR : 0) }
+    each(new, where: state.contents.keys.contains) {
+      Self.make($1, in: $0, mode: mode($2).opened, state.contents[$2]!)
+    }
+    each(new.reversed(), where: isClosed) { fchmodat($0, $1, mode($2), 0) }
+  }
+
+  /// Each folder comes before its entries.
+  private static func paths(in names: [FileSystem.Entry: FileSystem.Node], _ model: FileSystem) -> [Path] {
+    let entries = Dictionary(grouping: names, by: \.key.folder)
+    var (paths, folders) = ([Path](), Set<FileSystem.Node>())
+    func visit(_ folder: FileSystem.Node, _ path: Path) {
+      guard folders.insert(folder).inserted else { return }
+      for (entry, node) in (entries[folder] ?? []).sorted(by: { $0.key.name.lexicographicallyPrecedes($1.key.name) }
+      ) {
+        paths.append(path + [Step(name: entry.name, node: node)])
+        visit(node, paths[paths.count - 1])
+      }
+    }
+    visit(0, [])
+    return paths
+  }
+
+  /// It follows no link, because that could lead this process to the files of the real machine.
+  private func openFolder(_ steps: ArraySlice<Step>) -> Int32 {
+    steps.reduce(open(path, O_DIRECTORY | O_CLOEXEC)) { outer, step in
+      defer { close(outer) }
+      return openat(outer, step.name.text, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
     }
   }
 
-  /// Calls `body` for everything below a folder that is not fixed, and for each folder after its entries. It follows no link.
-  /// The program may have taken away its own permissions, so they are granted meanwhile.
-  private func walk(_ root: String, _ body: (String, stat) -> Void) {
-    func visit(_ relative: String, on device: dev_t?) {
-      let path = relative.isEmpty ? root : "\(root)/\(relative)"
-      var status = stat()
-      guard lstat(path, &status) == 0, status.st_dev == device ?? status.st_dev else { return }
-      let kind = status.st_mode & S_IFMT
-      let mode = status.st_mode | (kind == S_IFDIR ? 0o700 : kind == S_IFREG ? 0o600 : 0)
-      if mode != status.st_mode { chmod(path, mode) }
-      defer { if mode != status.st_mode { chmod(path, status.st_mode) } }
-      if kind == S_IFDIR {
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] {
-          visit(relative.isEmpty ? name : "\(relative)/\(name)", on: status.st_dev)
+  /// Creates a file of any kind, or replaces the content of a regular one.
+  private static func make(_ name: [CChar], in folder: Int32, mode: mode_t, _ content: SparseBytes) {
+    var outer = stat()
+    var succeeds = fstat(folder, &outer) == 0
+    switch mode & S_IFMT {
+    case S_IFDIR: succeeds = mkdirat(folder, name, mode) == 0 || errno == EEXIST
+    case S_IFLNK: succeeds = symlinkat(content.bytes.text, folder, name) == 0
+    case S_IFREG:
+      let file = openat(folder, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode)
+      succeeds = content.pages.allSatisfy { pwrite(file, $1, $1.count, $0 * SparseBytes.pageSize) == $1.count }
+      succeeds = succeeds && ftruncate(file, content.size) == 0 && close(file) == 0
+    default: succeeds = mknodat(folder, name, mode, 0) == 0
+    }
+    guard succeeds, fchownat(folder, name, outer.st_uid, outer.st_gid, AT_SYMLINK_NOFOLLOW) == 0 else {
+      vt_fail("restoring a file after a loss of power")
+    }
+    if mode & S_IFMT != S_IFLNK { fchmodat(folder, name, mode, 0) }
+  }
+
+  // MARK: Walking
+
+  private struct Found {
+    let folder: Int32
+    let folderInode: UInt64
+    let name: Name
+    /// From the root, whose path is empty.
+    let path: String
+    var status = stat()
+
+    var kind: mode_t { status.st_mode & S_IFMT }
+
+    var content: SparseBytes {
+      if kind == S_IFLNK {
+        var target = SparseBytes.zeros
+        let count = readlinkat(folder, name.text, &target, target.count)
+        return SparseBytes(Array(target.prefix(max(0, count))))
+      }
+      guard kind == S_IFREG else { return SparseBytes() }
+      let file = openat(folder, name.text, O_RDONLY | O_NOFOLLOW | O_CLOEXEC)
+      guard file >= 0 else { vt_fail("reading a file of a node") }
+      defer { close(file) }
+      return NodeFolder.content(of: file)
+    }
+  }
+
+  /// Visits the root and everything below it in the order of their names, before and after the entries of a folder. It follows no
+  /// link. The program may have taken away its own permissions, so they are granted meanwhile.
+  private func walk(before: (Found) -> Void = { _ in }, after: (Found) -> Void = { _ in }) {
+    func visit(_ found: Found, on device: dev_t?) {
+      var found = found
+      let name = found.name.text
+      guard fstatat(found.folder, name, &found.status, AT_SYMLINK_NOFOLLOW) == 0,
+        found.status.st_dev == device ?? found.status.st_dev
+      else { return }
+      let mode = found.status.st_mode
+      if mode != mode.opened { fchmodat(found.folder, name, mode.opened, 0) }
+      defer { if mode != mode.opened { fchmodat(found.folder, name, mode, 0) } }
+      before(found)
+      if found.kind == S_IFDIR,
+        let list = fdopendir(openat(found.folder, name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC))
+      {
+        defer { closedir(list) }
+        for inner in Self.names(in: list) {
+          let path = (found.path.isEmpty ? "" : found.path + "/") + String(decoding: inner, as: UTF8.self)
+          let entry = Found(folder: dirfd(list), folderInode: UInt64(found.status.st_ino), name: inner, path: path)
+          visit(entry, on: found.status.st_dev)
         }
       }
-      if !relative.isEmpty, !fixed.contains(relative) { body(path, status) }
+      after(found)
     }
-    visit("", on: nil)
+    visit(Found(folder: AT_FDCWD, folderInode: 0, name: Array(path.utf8), path: ""), on: nil)
+  }
+
+  private static func names(in list: OpaquePointer) -> [Name] {
+    var names: [Name] = []
+    while let entry = readdir(list) {
+      let text = UnsafeRawPointer(entry.pointer(to: \.d_name)!)
+      names.append(
+        Name(UnsafeRawBufferPointer(start: text, count: strlen(text.assumingMemoryBound(to: CChar.self)))))
+    }
+    return names.filter { $0 != [46] && $0 != [46, 46] }.sorted { $0.lexicographicallyPrecedes($1) }
+  }
+}
+
+extension [UInt8] {
+  /// The bytes as a text for C. A name of a file need not be UTF-8.
+  fileprivate var text: [CChar] { map(CChar.init(truncatingIfNeeded:)) + [0] }
+}
+
+extension mode_t {
+  /// With the permissions that its owner needs to read and change the file.
+  fileprivate var opened: mode_t {
+    self | (self & S_IFMT == S_IFDIR ? 0o700 : self & S_IFMT == S_IFREG ? 0o600 : 0)
   }
 }

@@ -22,20 +22,26 @@ package final class VirtualMachine: HostedMachine {
   let machine: OpaquePointer
   /// nil if the machine is not isolated, and its programs use the real network.
   package let network: MachineNetwork?
+  private let observer: MachineObserver
 
   /// A machine that shares its files and its network with the real one.
   ///
   /// - Parameter logsCalls: whether `takeCalls` returns the system calls.
   /// - Throws: `ProcessError` if this system does not allow it.
-  package init(folder: String, limits: MachineLimits = .init(), logsCalls: Bool = false) throws {
+  package init(
+    folder: String, limits: MachineLimits = .init(), _ observer: MachineObserver = .init(), logsCalls: Bool = false
+  ) throws {
     network = nil
-    machine = try Self.create(vt_settings(), folder: folder, limits, logsCalls: logsCalls)
+    self.observer = observer
+    machine = try Self.create(vt_settings(), folder: folder, limits, observer, logsCalls: logsCalls)
   }
 
   /// A machine with its own files, name, user and sockets.
   package init(
-    _ image: MachineImage, _ network: MachineNetwork, limits: MachineLimits = .init(), logsCalls: Bool = false
+    _ image: MachineImage, _ network: MachineNetwork, limits: MachineLimits = .init(),
+    _ observer: MachineObserver = .init(), logsCalls: Bool = false
   ) throws {
+    self.observer = observer
     self.network = network
     let texts = CStrings()
     defer { extendLifetime(texts) }
@@ -52,11 +58,13 @@ package final class VirtualMachine: HostedMachine {
       settings.ip = network.stack.ip
       settings.entries = entries.baseAddress
       settings.entry_count = entries.count
-      return try Self.create(settings, folder: MachineImage.workingFolder, limits, logsCalls: logsCalls)
+      return try Self.create(settings, folder: MachineImage.workingFolder, limits, observer, logsCalls: logsCalls)
     }
   }
 
-  private static func create(_ settings: vt_settings, folder: String, _ limits: MachineLimits, logsCalls: Bool)
+  private static func create(
+    _ settings: vt_settings, folder: String, _ limits: MachineLimits, _ observer: MachineObserver, logsCalls: Bool
+  )
     throws -> OpaquePointer
   {
     try folder.withCString { folder in
@@ -66,6 +74,7 @@ package final class VirtualMachine: HostedMachine {
       settings.most_threads = limits.threads
       settings.most_memory = Int(limits.memory)
       settings.logs_calls = logsCalls
+      settings.observer = observer.functions
       var step: UnsafePointer<CChar>?
       if let machine = vt_create(&settings, &step) { return machine }
       let reason = String(cString: strerror(errno))
@@ -100,7 +109,8 @@ package final class VirtualMachine: HostedMachine {
   package func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
     -> any HostedProcess
   {
-    try VirtualProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)
+    vt_observe(machine, observer.interest)
+    return try VirtualProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)
   }
 
   /// All arguments count as paths, because one of them may be a script.
@@ -142,6 +152,7 @@ package final class VirtualMachine: HostedMachine {
   }
 
   package func run(monotonic: Int64, wall: Int64) -> ProcessTurn {
+    vt_observe(machine, observer.interest)
     let state = vt_run(machine, monotonic, wall)
     let doubt: String? =
       switch state.doubt {
@@ -150,23 +161,16 @@ package final class VirtualMachine: HostedMachine {
       default: nil
       }
     return ProcessTurn(
-      next: state.next == .max ? nil : state.next, readsWall: state.reads_wall, writesFiles: state.writes_files,
+      next: state.next == .max ? nil : state.next, readsWall: state.reads_wall, isHalted: state.is_halted,
       lacksSpace: state.lacks_space, doubt: doubt)
   }
 
-  /// Returns the files that programs want to be durable since the last call.
-  package func takeSyncs() -> [ProcessSync] {
-    var syncs: [ProcessSync] = []
-    var next = vt_sync()
-    while vt_next_sync(machine, &next) {
-      let path = withUnsafeBytes(of: next.path) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-      let changed = Int(min(next.changed_from, next.changed_until))..<Int(next.changed_until)
-      syncs.append(ProcessSync(number: next.number, path: path, inode: next.inode, changed: changed))
-    }
-    return syncs
-  }
+  /// - Parameter error: the `errno` of the sync, or 0.
+  package func finish(_ sync: UInt64, error: Int32) { vt_finish_sync(machine, sync, error) }
 
-  package func finish(_ sync: UInt64, succeeded: Bool) { vt_finish_sync(machine, sync, succeeded) }
+  /// Keeps the thread or goroutine at which the last turn has halted from going on. Returns false if there is none.
+  package func holdThread() -> Bool { vt_hold(machine) }
+  package func releaseThreads() { vt_release_held(machine) }
 }
 
 /// Copies of texts for C functions, which are freed with the object.

@@ -5,9 +5,10 @@ import FaultlineWorld
 /// Describes faults in words for reports: `partition leader→others at 10s`.
 extension Hosts {
   /// Returns at most 200 characters, which is also the limit for names in scenarios.
-  package func name(_ schedule: PlannedFault.Schedule) -> String {
+  package func name(_ schedule: PlannedFault.Schedule, at place: FaultPlace? = nil) -> String {
     switch schedule {
-    case .once(let at, _, let action): shortened("\(action.fault.name(self)) at \(Units.text(at - .zero))")
+    case .once(let at, _, let action):
+      shortened("\(action.fault.name(self)) \(beginning(at: place, from: at))")
     case .repeating(let nemesis):
       shortened(
         alternatives(
@@ -15,6 +16,11 @@ extension Hosts {
             + (nemesis.branches.count > 4 ? ["others"] : []))
           + " from \(Units.text(nemesis.from - .zero)) to \(Units.text(nemesis.to - .zero))")
     }
+  }
+
+  private func beginning(at place: FaultPlace?, from time: Instant) -> String {
+    guard let place else { return "at \(Units.text(time - .zero))" }
+    return place.words(name(of:)) + (time == .zero ? "" : " from \(Units.text(time - .zero))")
   }
 
   fileprivate func shortened(_ words: String) -> String {
@@ -40,6 +46,6 @@ extension Scenario {
   /// Replaces the name of every fault by its default name.
   package mutating func nameFaults() {
     let hosts = hosts
-    for place in faults.indices { faults[place].name = hosts.name(faults[place].schedule) }
+    for (index, fault) in faults.enumerated() { faults[index].name = hosts.name(fault.schedule, at: fault.place) }
   }
 }

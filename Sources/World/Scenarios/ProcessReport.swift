@@ -1,7 +1,33 @@
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineStorage
 import FaultlineTelemetry
+import FaultlineWorld
+
+/// A place at which a real program can crash, with some of the states in which that can leave its files.
+package struct CrashPoint: Hashable, Sendable {
+  package struct State: Hashable, Sendable {
+    /// nil if only the processes end.
+    package let survival: Survival?
+    /// Equal for states of one node that have the same files.
+    package let identity: UInt64
+
+    package init(survival: Survival?, identity: UInt64) {
+      self.survival = survival
+      self.identity = identity
+    }
+  }
+
+  package let place: FaultPlace
+  package let states: [State]
+  package var at = Instant.zero
+
+  package init(_ place: FaultPlace, states: [State]) {
+    self.place = place
+    self.states = states
+  }
+}
 
 /// What a checker has seen of real processes, besides their effects.
 package struct ProcessReport: Sendable {
@@ -17,6 +43,8 @@ package struct ProcessReport: Sendable {
   package var doubts: [String] = []
   /// Reads that Faultline has made to watch the nodes. They count for no measure, but their answers must be right too.
   package var watchingReads: [HistoryEvent] = []
+  /// In their order; empty unless `TelemetryPlan.crashStates` asks for them.
+  package var crashPoints: [CrashPoint] = []
   package private(set) var violations: [Violation] = []
   /// The first limit of Faultline that a process has met.
   package private(set) var limit: Finding?

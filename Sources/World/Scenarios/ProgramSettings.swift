@@ -62,6 +62,8 @@ package protocol ProcessSettings: VariedSettings {
   var realTimeReason: String? { get }
   /// The settings as a scenario file in this folder has them: with relative paths, so that it can be used on another machine.
   func portable(in folder: String) -> Self
+  /// Rejects a place at which these programs cannot be halted.
+  func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError)
 }
 
 /// A program whose settings a seed can choose, and which shrinking can make simpler.

@@ -24,7 +24,7 @@ extension Hosts {
       program: ProgramTraits(
         name: program.name, roles: program.about.roles, otherRoles: otherRoles,
         messageKinds: program.kind.messageKinds, lengths: program.kind.lengths,
-        usesResources: program.settings.usesResources),
+        usesResources: program.settings.usesResources, isReal: program.kind.usesRealProcesses),
       variants: [Scenario.baseVariant] + (program.varied?.variantNames ?? []),
       groups: [.zone: cluster.zones, .rack: cluster.racks])
   }

@@ -1,6 +1,7 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRPC
+import FaultlineStorage
 import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
@@ -21,6 +22,8 @@ package struct Scenario: Hashable, Sendable {
   package var network: NetworkPlan
   package var disks: PerHost<DiskProfile>
   package var diskBudget: DiskBudget
+  /// The rules for the files of real programs.
+  package var fileSystem = FileSystemRules.ext4
   package var clocks: PerHost<ClockProfile>
   /// The time from the beginning of the year 2000 to the date at which the run starts.
   package var clockStart = Nanoseconds.zero

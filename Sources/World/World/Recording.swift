@@ -74,7 +74,8 @@ import FaultlineTelemetry
       syncsAffected, recordsTorn, recordsSurvived, recordsDamaged, damageFound, disksWiped, syncsFailed, syncsLost,
       syncsStalled, writesMisdirected, messagesFiltered, messagesCorrupted,
       clocksChanged, processesSlowed, processesReconfigured, workDelayed, memoryLeaked,
-      processesKilled, commandsGiven, clocksRead, syncedRecordsLost, recordsSpared, disksSpared, readingsFalsified
+      processesKilled, commandsGiven, clocksRead, syncedRecordsLost, recordsSpared, disksSpared, readingsFalsified,
+      changesLost, threadsHeld, callsFailed, hostsStopped
 
     @usableFromInline package var name: StaticText {
       switch self {
@@ -109,6 +110,10 @@ import FaultlineTelemetry
       case .recordsSpared: "records_spared"
       case .disksSpared: "disks_spared"
       case .readingsFalsified: "readings_falsified"
+      case .changesLost: "unsynced_changes_lost"
+      case .hostsStopped: "idle_hosts_stopped"
+      case .threadsHeld: "threads_held"
+      case .callsFailed: "calls_failed"
       }
     }
 
@@ -120,6 +125,12 @@ import FaultlineTelemetry
       default: true
       }
     }
+  }
+
+  /// The place at which a fault has begun, and since when its events were counted.
+  @usableFromInline package struct Trigger: Hashable, Sendable {
+    package let place: FaultPlace
+    package let since: Instant
   }
 
   @usableFromInline package struct Occurrence: Hashable, Sendable {
@@ -135,11 +146,15 @@ import FaultlineTelemetry
     @usableFromInline package var due: Instant?
     /// The key of its other random choices: the id of a fault, and how often that fault had begun before.
     @usableFromInline package var choiceKey: PlannedFault.ChoiceKey?
+    package var trigger: Trigger?
+    /// What real programs have lost by it, one sentence each.
+    package var losses: [String] = []
 
     @usableFromInline package init(
       from: Instant, until: Instant?, hosts: [NodeID], branch: Int, action: FaultAction? = nil, due: Instant? = nil,
-      choiceKey: PlannedFault.ChoiceKey? = nil
+      choiceKey: PlannedFault.ChoiceKey? = nil, trigger: Trigger? = nil
     ) {
+      self.trigger = trigger
       self.from = from
       self.until = until
       self.hosts = hosts

@@ -54,6 +54,7 @@ extension Simulation {
     let misdirects = succeeded && !disks[index].misdirected.isZero
     let before = misdirects ? processes[index].disk.files.durable.map(\.end) : []
     processes[index].disk.endSync(outcome)
+    if hasSystem { endRealSync(token, of: index, outcome) }
     if misdirects { misdirect(of: index, after: before) }
     if telemetry.measures { telemetry.endSync(of: index, succeeded: succeeded, at: now) }
     give(

@@ -124,6 +124,22 @@ extension Simulation {
     return done
   }
 
+  /// The same for a real program, whose files are changed when it next starts.
+  mutating func damageFiles(of index: Int, _ damage: Damage, by fault: ActiveFault) -> Int {
+    let host = processes[index].endpoint.host
+    guard mayImpair(index) else {
+      faults.noteSpared(damage.records, of: host, by: Int32(fault.index))
+      return 0
+    }
+    let key = Entities(UInt64(fault.choiceKey.fault), UInt64(index))
+    let seed = choices.choose(.damagedFile, key, UInt64(fault.choiceKey.number), below: .max)
+    plan.system?.damage(index, damage, seed: seed, by: fault.index)
+    faults.noteDamage(to: host, by: Int32(fault.index))
+    processes[index].disk.isImpaired = true
+    faults.damagedHosts.insert(index)
+    return damage.records
+  }
+
   /// Lets some of the records that were appended after `before` overwrite an earlier record of their file.
   @usableFromInline mutating func misdirect(of index: Int, after before: [Int]) {
     let host = processes[index].endpoint.host
@@ -177,7 +193,7 @@ extension Simulation {
 
   private func isRepaired(_ node: Int) -> Bool {
     guard processes[node].state == .up, processes[node].disk.files.damagedRecords.isEmpty,
-      !processes[node].disk.files.isNew
+      !processes[node].disk.files.isNew, !faults.damagedHosts.contains(node)
     else {
       return false
     }

@@ -10,7 +10,7 @@ extension Simulation {
     guard processes[index].state == .down, !processes[index].isKeptDown else { return }
     let recovered = beginIncarnation(of: index)
     step(.started(recovered), index, nil, mark: 1 | processes[index].restarts << 8)
-    finishStart(of: index)
+    if isUp(index) { finishStart(of: index) }  // A real program can crash in its first step.
   }
 
   /// Returns what the process finds on its disk.

@@ -60,6 +60,7 @@ extension Simulation {
     }
     if showsChange { statusChanges &+= 1 }
     if showsChange, faults.someWait { resolveWaitingFaults() }
+    if hasSystem { followSystem(of: index) }
   }
 
   @inlinable

@@ -57,6 +57,8 @@ import FaultlineTelemetry
   package internal(set) var companion: (any Companion)?
   /// These are read for each event, which must not copy the companion.
   @usableFromInline var hasCompanion = false, companionIsViolated = false
+  /// Whether the programs are real ones.
+  @usableFromInline let hasSystem: Bool
   /// The event at which the companion runs next.
   var companionEvent: EventHandle?
   @usableFromInline var admitted = AdmittedLinks()
@@ -67,6 +69,7 @@ import FaultlineTelemetry
   @usableFromInline package init(_ plan: SimulationPlan<P>, checker: J) {
     self.plan = plan
     self.checker = checker
+    hasSystem = plan.system != nil
     let choices = Choices(seed: plan.seed, fixed: plan.choices.map(\.fixed))
     self.choices = choices
     requestChoices = choices

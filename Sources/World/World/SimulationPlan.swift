@@ -114,6 +114,8 @@ package struct ProgramInterface: Sendable {
   package var identity: UInt64 = 0
   /// Whether the event log has the system calls of real processes.
   package var logsCalls = false
+  /// If the crash points of real programs are listed: the number of partial states that each one gets.
+  package var crashStates: Int?
 
   @usableFromInline package static let off = TelemetryPlan(spans: false, sampling: nil)
 

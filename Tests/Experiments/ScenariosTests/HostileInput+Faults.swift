@@ -8,11 +8,11 @@ extension HostileInput {
     .init(
       "a fault without a time",
       section("faults: [{crash: n1}]\n"),
-      "5:10: faults: this fault has no time; expected 'at', or 'every' with 'between' and 'one_of'"),
+      "5:10: faults: this fault has no time; expected 'at', 'when', or 'every' with 'between' and 'one_of'"),
     .init(
       "a fault that does nothing",
       section("faults: [{at: 1s}]\n"),
-      "5:10: faults has none of crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, membership, transfer_leadership, leave, revoke, rotate_root, renew, entry or impersonate; expected one"
+      "5:10: faults has none of crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, revoke, rotate_root, renew, entry or impersonate; expected one"
     ),
     .init(
       "a fault that does two things",
@@ -60,7 +60,7 @@ extension HostileInput {
     .init(
       "a disk that is always full",
       section("disks: {full: true}\n"),
-      "5:9: unknown key 'full' in disks; expected write, sync, failure, lost, misdirected, unsynced, budget or hosts"
+      "5:9: unknown key 'full' in disks; expected write, sync, failure, lost, misdirected, unsynced, budget, filesystem or hosts"
     ),
     .init(
       "a budget that is a number",

@@ -426,6 +426,7 @@ struct SchemaTests {
     arguments: [
       ("scenarios.md", "<!-- keys of cluster -->\n| key |"), ("scenarios.md", "<!-- measures -->\n| measure |"),
       ("search.md", "<!-- rare events -->\n| event |"), ("telemetry.md", "<!-- spans -->\n| span |"),
+      ("crashes.md", "<!-- keys of when -->\n| key |"),
     ])
   func tables(page: String, table: String) throws {
     let folder = "\(#filePath.split(separator: "/").dropLast(4).reduce("") { "\($0)/\($1)" })/docs"

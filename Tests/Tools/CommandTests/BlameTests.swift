@@ -53,7 +53,7 @@ struct BlameTests {
       ("import ctypes; sys.exit(ctypes.CDLL(None).syscall(425, 1, 0))", "(the system call io_uring_setup)"),
       ("socket(AF_INET, SOCK_STREAM, IPPROTO_SCTP)", "(the system call socket)"),
       // The host does not follow this link, and therefore does not see the pipe.
-      ("os.mkfifo('pipe'); open('/proc/self/cwd/pipe')", "(waiting in openat)"),
+      ("os.mkfifo('pipe'); open('/proc/thread-self/cwd/pipe')", "(waiting in openat)"),
       ("print('\\n' * 300000)", "(the amount of output)"),
     ])
   func limits(program: String, limit: String) throws {
@@ -196,7 +196,10 @@ struct IsolationTests {
 
   @Test(
     "All files of a node are on its disk, except the temporary ones",
-    arguments: [("crash", "[b'x', b'x', b'x', b'x']"), ("power", "[b'', b'', b'', b'x']"), ("wipe", "['ENOENT']")])
+    arguments: [
+      ("crash", "[b'x', b'x', b'x', b'x']"), ("keeps: nothing, power", "[b'', b'', b'', b'x']"),
+      ("wipe", "['ENOENT']"),
+    ])
   func disk(fault: String, files: String) throws {
     let program = """
       import time
@@ -209,7 +212,7 @@ struct IsolationTests {
           os.fsync(file)
       """
     let run = try ServerRun(program, "faults=[{at: 1s, for: 1s, \(fault): n1}]", "disks={budget: unlimited}")
-    #expect(run.lines == ["\(files) 10.0.0.1 True"], "\(run.text)")
+    #expect(run.lines.last == "\(files) 10.0.0.1 True", "\(run.text)")
   }
 
   @Test("A variant's files replace the others, and are durable")

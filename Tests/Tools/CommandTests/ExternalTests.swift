@@ -181,7 +181,7 @@ struct ExternalTests {
   @Test(
     "What cannot be done with real processes is refused",
     arguments: [
-      ("faults=[{at: 1s, damage: n1}]", "the files of external programs cannot be damaged"),
+      ("faults=[{at: 1s, disk: {nodes: n1, misdirected: 1%}}]", "external programs cannot be misdirected"),
       ("disks.misdirected=1%", "writes to the files of external programs cannot be misdirected"),
       ("cluster.program.command=[./missing]", "there is no program './missing'"),
       ("workload.type=lin-kw", "did you mean 'lin-kv'?"), ("workload.sessions=true", "has no such key"),

@@ -74,7 +74,8 @@ struct MachineTests {
               request = ctypes.create_string_buffer(struct.pack('QIIHhIQQ24x', *fields))
               call(209, context, ctypes.c_long(1), struct.pack('Q', ctypes.addressof(request)))
       """
-    #expect(try ServerRun(program, "faults=[{at: 1s, for: 1s, power: n1}]").lines == ["['', 'new']"])
+    #expect(
+      try ServerRun(program, "faults=[{at: 1s, for: 1s, power: n1, keeps: nothing}]").lines.last == "['', 'new']")
   }
 
   // MARK: What the user is told
@@ -83,7 +84,7 @@ struct MachineTests {
   func report() throws {
     let scenario = """
       {faultline: 1, name: run, duration: 5s, expect: [safety], cluster: {nodes: 2, program: server, server: {command:
-      "sleep 1; echo x >file; sync /data; python3 -Sc 'import ctypes; ctypes.CDLL(None).syscall(999)'; sleep 9"}}}
+      "sleep 1; echo x >file; python3 -Sc 'import ctypes, mmap; ctypes.CDLL(None).syscall(999); mmap.mmap(3, 1)' 3<>file; sleep 9"}}}
       """
     try Tool.within { folder in
       try scenario.write(toFile: "\(folder)/run.yaml", atomically: true, encoding: .utf8)
@@ -92,7 +93,8 @@ struct MachineTests {
         let text = String(
           decoding: try #require(Tool.files(in: folder).first { $0.key.hasSuffix(name) }).value, as: UTF8.self)
         let isListed =
-          text.contains("The unknown system call 999 fails with ENOSYS.") && text.contains("the sync of a folder")
+          text.contains("The unknown system call 999 fails with ENOSYS.")
+          && text.contains("Writes to a mapped file")
         #expect(isListed, "\(name)")
       }
       let logged = try Tool.run("run", "run.yaml", "--log", "--log-kind", "call", "--log-node", "n2", in: folder)

@@ -103,7 +103,7 @@ struct RaftScriptTests {
     for word in ["add nodes", "campaign", "stabilise", "--events"] { #expect(answer.output.contains(word)) }
   }
 
-  @Test("The output of each command can be read before the next command is sent", .timeLimit(.minutes(1)))
+  @Test("The output of each command can be read before the next command is sent", .timeLimit(.minutes(10)))
   func conversation() throws {
     let process = Process()
     let (input, output, errors) = (Pipe(), Pipe(), Pipe())

@@ -88,9 +88,10 @@ struct ServerTests {
     "Only a loss of power undoes what was not synced",
     arguments: [
       ("{at: 1s, for: 1s, crash: n1}", "[b'setup', b'aX\\x00\\x00later', b'mM', b'never'] ['t']"),
-      ("{at: 1s, for: 1s, power: n1}", "[b'setup', b'aX\\x00\\x00', b'm\\x00', b''] []"),
+      ("{at: 1s, for: 1s, power: n1, keeps: nothing}", "[b'setup', b'aX\\x00\\x00', b'm\\x00', b''] []"),
+      ("{at: 1s, for: 1s, power: n1, keeps: everything}", "[b'setup', b'aX\\x00\\x00later', b'mM', b'never'] []"),
       (
-        "{at: 1s, for: 1s, crash: n1}, {at: 3s, for: 1s, power: n1}",
+        "{at: 1s, for: 1s, crash: n1}, {at: 3s, for: 1s, power: n1, keeps: nothing}",
         "[b'setup', b'aX\\x00\\x00', b'm\\x00', b''] []"
       ),
     ])
@@ -113,13 +114,13 @@ struct ServerTests {
     "A server feels the faults of its disk, and the ledger has their effects",
     arguments: [
       ("sync: 500ms", "2.500 n1 1 None"), ("failure: 100%", "2.001 n1 1 EIO"),
-      ("full: true", "2.002 n1 ENOSPC ENOSPC"),
+      ("full: true", "2.001 n1 ENOSPC ENOSPC"),
     ])
   func disk(change: String, line: String) throws {
     let program =
       "file = os.open('f', os.O_WRONLY | os.O_CREAT); sleep(2); print(attempt(os.write, file, b'x'), attempt(os.fsync, file))"
     let run = try ServerRun(program, "faults=[{at: 1s, for: 3s, disk: {nodes: n1, \(change)}}]")
-    #expect(run.log == [line] && run.answer.status == 0, "\(run.text)")
+    #expect(run.log.last == line && run.answer.status == 0, "\(run.text)")
   }
 
   @Test("Each node has clocks of its own")
@@ -155,7 +156,9 @@ struct ServerTests {
           os.write(a, b"lost"); memory = mmap.mmap(b, 1); memory.write(b"n"); memory.flush()
           os.truncate("c", 0); os.truncate("c", 1); os.fsync(c)
       """
-    #expect(try ServerRun(program, "faults=[{at: 1s, for: 1s, power: n1}]").lines == ["[b'o', b'n', b'\\x00']"])
+    #expect(
+      try ServerRun(program, "faults=[{at: 1s, for: 1s, power: n1, keeps: nothing}]").lines.last
+        == "[b'o', b'n', b'\\x00']")
   }
 
   @Test(

@@ -53,7 +53,8 @@ struct WorkloadTests {
       """
     let run = try ServerRun(
       program, "cluster.server.client={generate: {command: [/bin/bash, -c, 'cat </dev/tcp/${server}/80']}}",
-      "workload={type: unique-ids, rate: 2/s, start: 1s, stop: 18s}", "faults=[{at: 8s, for: 1s, power: n1}]")
+      "workload={type: unique-ids, rate: 2/s, start: 1s, stop: 18s}",
+      "faults=[{at: 8s, for: 1s, power: n1, keeps: nothing}]")
     #expect(run.answer.status == (syncs ? 0 : 1), "\(run.text)")
     #expect(run.text.contains("identifiers-are-unique") != syncs)
   }

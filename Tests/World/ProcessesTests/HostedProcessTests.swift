@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlineProcesses
+import FaultlineStorage
 import FaultlineSystem
 import Foundation
 import Testing
@@ -20,7 +21,10 @@ private final class Tool {
 
   let run = RunFolder()
   let folder: NodeFolder
-  var machine: VirtualMachine
+  let disk: HostedDisk
+  /// The syncs that wait.
+  var syncs: [WriteToken] = []
+  let machine: VirtualMachine
   var process: any HostedProcess
   /// In nanoseconds.
   var now: Int64 = 0
@@ -32,12 +36,23 @@ private final class Tool {
     folder = run.folder(for: "n1")
     var limits = MachineLimits()
     limits.patience = patience
-    machine = try VirtualMachine(folder: folder.path, limits: limits)
+    let observer = MachineObserver()
+    disk = HostedDisk(folder, model: FileSystem(.ext4))
+    observer.disk = disk
+    machine = try VirtualMachine(folder: folder.path, limits: limits, observer)
     process = try machine.start(command, seed: seed, hasInput: true, mergesOutput: false)
   }
 
-  func restart() throws {
-    machine = try VirtualMachine(folder: folder.path)
+  func endSync(_ outcome: SyncOutcome) throws {
+    let token = syncs.removeLast()
+    disk.end(token, outcome)
+    let result = try #require(disk.takeResult(of: token))
+    machine.finish(result.number, error: result.error)
+  }
+
+  func losePower(keeping survival: Survival = .nothing) throws {
+    disk.endProcesses()
+    _ = disk.losePower(keeping: survival)
     process = try machine.start(command, seed: 2, hasInput: true, mergesOutput: false)
   }
 
@@ -50,6 +65,7 @@ private final class Tool {
   func answer() -> String {
     while true {
       let turn = machine.run(monotonic: now, wall: 946_684_800_000_000_000 + now)
+      syncs += disk.takeSyncs(of: turn)
       if let line = process.takeLines().first { return String(decoding: line, as: UTF8.self) }
       if let end = process.end { return "\(end)" }
       guard let next = turn.next else { return "waits" }
@@ -198,39 +214,30 @@ struct HostedProcessTests {
   func syncs() throws {
     let tool = try Tool()
     #expect(tool("sync") == "waits")
-    let sync = try #require(tool.machine.takeSyncs().first)
-    tool.folder.copy(sync, generation: 1)
-    tool.machine.finish(sync.number, succeeded: true)
+    try tool.endSync(.written)
     #expect(tool.answer() == "synced")
     #expect(tool("write") == "written")
     #expect(tool("read") == "[synced written ]")
 
-    tool.folder.restore(to: 1)
-    try tool.restart()
+    try tool.losePower()
     #expect(tool("read") == "[synced ]")
     #expect(tool("sync") == "waits")
-    tool.machine.finish(tool.machine.takeSyncs()[0].number, succeeded: false)
+    try tool.endSync(.failed)
     #expect(tool.answer() == "failed synced")
+    #expect(tool("read") == "[synced synced ]")
 
-    tool.folder.restore(to: 0)
-    try tool.restart()
-    #expect(tool("read") == "[]")
+    try tool.losePower(keeping: .everything)
+    #expect(tool("read") == "[synced ]")
   }
 
-  @Test("`sync` makes all files durable, and a new file does not get the content of an old one")
+  @Test("`sync` makes all files durable")
   func allFiles() throws {
     let tool = try Tool()
     #expect(tool("sync all") == "waits")
-    tool.folder.copy(try #require(tool.machine.takeSyncs().first), generation: 1)
-    tool.folder.restore(to: 1)
-    try tool.restart()
+    try tool.endSync(.written)
+    _ = tool.answer()
+    try tool.losePower()
     #expect(tool("read") == "[all ]")
-
-    let file = "\(tool.folder.path)/file"
-    try FileManager.default.removeItem(atPath: file)
-    for name in ["a", "b", "c"] { try "new".write(toFile: "\(file)-\(name)", atomically: false, encoding: .utf8) }
-    tool.folder.restore(to: 1)
-    for name in ["a", "b", "c"] { #expect(try String(contentsOfFile: "\(file)-\(name)", encoding: .utf8).isEmpty) }
   }
 
   @Test("JSON keeps numbers of up to 38 digits")

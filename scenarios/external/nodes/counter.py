@@ -7,6 +7,7 @@ import sys
 import threading
 
 lock = threading.Lock()
+folder = os.open(".", os.O_RDONLY)
 node = ""
 counts = {}
 last_id = 0
@@ -23,6 +24,8 @@ def store():
         if "--lazy" not in sys.argv:
             os.fsync(file.fileno())
     os.rename("count", "stored")
+    if "--lazy" not in sys.argv:
+        os.fsync(folder)
 
 
 def gossip():

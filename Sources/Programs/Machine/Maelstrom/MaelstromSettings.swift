@@ -163,6 +163,13 @@ extension MaelstromSettings: ProcessSettings {
     return plan
   }
 
+  package func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError) {
+    if isRealTime {
+      throw field.keyError("a process that runs in real time cannot be halted at a place; remove it")
+    }
+    try place.check(field, commands: place.nodes.map { (own[$0.index] ?? program).command.words })
+  }
+
   package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker {
     MachineChecker(MaelstromObserver(MaelstromPlan(scenario)))
   }

@@ -41,14 +41,14 @@ final class ServerNode: HostRole {
   /// the others stays.
   private func writeFiles(on host: MachineHost) throws {
     for (name, text) in program.files.sorted(by: { $0.key < $1.key }) where host.writtenFiles[name] != text {
-      try host.disk?.folder.create(name, in: MachineImage.workingFolder, host.expand(text))
+      try host.disk?.create(name, host.expand(text))
       host.writtenFiles[name] = text
     }
   }
 
   private func setUp(_ host: MachineHost) throws {
     // A crash may have interrupted an earlier attempt.
-    host.disk?.folder.wipe()
+    host.disk?.wipe(forSetup: true)
     host.writtenFiles = [:]
     try writeFiles(on: host)
     guard let setup = program.setup else { return try startServer(on: host) }
@@ -56,7 +56,7 @@ final class ServerNode: HostRole {
   }
 
   private func startServer(on host: MachineHost) throws {
-    if !host.isSetUp { host.disk?.folder.makeDurable() }
+    if !host.isSetUp { host.disk?.makeDurable() }
     host.isSetUp = true
     try writeFiles(on: host)
     process = try program.command.map { try program.launch($0, number: 0, mergesOutput: true, on: host) }

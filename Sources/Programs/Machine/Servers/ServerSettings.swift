@@ -131,6 +131,10 @@ extension ServerSettings: ProcessSettings {
       "there is no command for '\(name)'; expected cluster.server.client.\(name)\(other)")
   }
 
+  package func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError) {
+    try place.check(field, commands: place.nodes.compactMap { (own[$0.index] ?? program).command?.words })
+  }
+
   // MARK: The run
 
   private func image(_ name: String, hosts: [(name: String, ip: UInt32)]) -> MachineImage {

@@ -165,6 +165,7 @@ void finish_call(thread *self, int64_t result) {
   call->is_pending = false;
   self->previous_call = call->number;
   forget_files(self);
+  end_action(self);
   if (result == DONE) return;
   if (result == NATIVE) {
     if (call->is_performed) rewind_call(self);

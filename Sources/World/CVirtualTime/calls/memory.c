@@ -135,7 +135,7 @@ bool write_buffers(const thread *self, const buffers *buffers, const void *bytes
   return process_vm_writev(self->tid, &here, 1, there, first_parts(buffers, count, there), 0) == (ssize_t)count;
 }
 
-shared_place find_shared_place(const process *process, pointer address) {
+shared_place find_shared_place(const process *process, pointer address, char *file) {
   char path[32], access[5];
   snprintf(path, sizeof path, "/proc/%d/maps", process->pid);
   FILE *maps = fopen(path, "re");
@@ -143,9 +143,13 @@ shared_place find_shared_place(const process *process, pointer address) {
   if (!maps) return found;
   uint64_t from, until, offset, inode;
   unsigned high, low;
-  while (fscanf(maps, "%lx-%lx %4s %lx %x:%x %lu%*[^\n]", &from, &until, access, &offset, &high, &low, &inode) == 7) {
+  while (fscanf(maps, "%lx-%lx %4s %lx %x:%x %lu", &from, &until, access, &offset, &high, &low, &inode) == 7) {
+    char rest[PATH_MAX] = "";
+    if (!fgets(rest, sizeof rest, maps)) break;
+    *strchrnul(rest, '\n') = 0;
     if (address >= until) continue;
     if (address >= from && access[3] == 's') found = (shared_place){makedev(high, low), inode, offset + address - from};
+    if (file) strcpy(file, rest + strspn(rest, " "));
     break;
   }
   fclose(maps);

@@ -110,9 +110,11 @@ static int64_t submit(thread *self, aio_context *context, pointer address) {
   char path[PATH_MAX];
   if (notifies && strcmp(path_of(notified, path), "anon_inode:[eventfd]")) return notified < 0 ? -EBADF : -EINVAL;
 
+  int64_t fault = writes ? begin_file_action(self, VT_AT_WRITE, &file) : 0;
+  if (fault == WAITS) return WAITS;
   context->room--;
-  struct io_event event = {
-    .data = request.aio_data, .obj = address, .res = read_or_write(self, &file, &data, request.aio_offset, writes)};
+  struct io_event event = {.data = request.aio_data, .obj = address};
+  event.res = fault < 0 ? fault : read_or_write(self, &file, &data, request.aio_offset, writes);
   bool needs_sync = syncs || (writes && event.res >= 0 && syncs_writes(&file, request.aio_rw_flags));
   pending_sync *sync = needs_sync ? request_sync(self->machine, &file, context, complete_sync) : NULL;
   if (!sync) {

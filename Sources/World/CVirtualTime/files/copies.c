@@ -111,6 +111,9 @@ static int64_t copy_bytes(thread *self, side source, side target, size_t count, 
   if (result) return result;
   if (!is_regular(source) && !is_pipe(source) && !S_ISSOCK(source.file->status.st_mode)) return -EINVAL;
   if (is_regular(target) && fcntl(target.file->copy, F_GETFL) & O_APPEND) return -EINVAL;
+  bool is_send = target.file->inode->socket;
+  result = is_send ? begin_action(self, VT_AT_SEND, NULL, NULL) : begin_file_action(self, VT_AT_WRITE, target.file);
+  if (result < 0) return result;
   // A copy from a file goes on to its end, unless it fills a pipe.
   bool wants_all = is_regular(source) && !is_pipe(target);
   uint64_t *progress = &self->call.progress;

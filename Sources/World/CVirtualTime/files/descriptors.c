@@ -17,7 +17,7 @@ static int compare_inodes(const void *left, const void *right) {
 }
 
 inode *find_inode(vt_machine *machine, dev_t device, ino_t number) {
-  inode key = {.device = device, .number = number, .changed_until = INT64_MAX};
+  inode key = {.device = device, .number = number};
   inode **found = tsearch(&key, &machine->inodes, compare_inodes);
   if (!found) vt_fail("allocating memory");
   if (*found == &key) *found = memcpy(allocate(sizeof key), &key, sizeof key);

@@ -1,48 +1,70 @@
-// Writes to files. The kernel carries them out. The host notes which bytes change, and lets its caller decide when they are
-// durable.
+// Writes to files. The kernel carries them out. The host reports them to the observer, whose caller decides what is durable.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <sys/mman.h>
 
-static bool is_on_disk(const vt_machine *machine, const open_file *file) {
+bool is_on_disk(const vt_machine *machine, const open_file *file) {
   if (machine->network) return file->status.st_dev == machine->disk_device;
-  char path[PATH_MAX];
-  return !strncmp(path_of(file->copy, path), machine->folder, strlen(machine->folder));
+  char path[PATH_MAX + 1];
+  return !strncmp(strcat(path_of(file->copy, path), "/"), machine->folder, strlen(machine->folder));
+}
+
+void report_change(vt_machine *machine, vt_change change) {
+  if (machine->interest.changes) machine->observer.take_change(machine->observer.context, &change);
+}
+
+static bool is_reported(const vt_machine *machine, const open_file *file) {
+  return machine->interest.changes && is_on_disk(machine, file);
 }
 
 static bool is_writable(const open_file *file) { return (fcntl(file->copy, F_GETFL) & O_ACCMODE) != O_RDONLY; }
 
-// MARK: Changes
-
-int64_t note_change(thread *self, const open_file *file, int64_t from, int64_t until) {
+/// Returns 0 if the file can have this size, and otherwise a negative `errno`.
+static int64_t find_room(thread *self, const open_file *file, int64_t size) {
   vt_machine *machine = self->machine;
-  if (machine->is_disk_full && until > file->status.st_size && is_on_disk(machine, file)) {
+  if (size > 1ll << 62 && is_on_disk(machine, file)) return -EFBIG;
+  if (machine->is_disk_full && size > file->status.st_size && is_on_disk(machine, file)) {
     machine->state.lacks_space = true;
     return -ENOSPC;
   }
-  if (!machine->state.writes_files) machine->state.writes_files = is_on_disk(machine, file);
-  touch(machine, file->inode, MODIFIED | CHANGED);
-  // A gap before them is filled with zeros.
-  file->inode->changed_from = MIN(file->inode->changed_from, MIN(from, file->status.st_size));
-  file->inode->changed_until = MAX(file->inode->changed_until, until);
-  return 0;
-}
-
-/// The same for a write.
-static int64_t note_write(thread *self, const open_file *file, int64_t offset, size_t count, int flags) {
-  if (offset < 0) offset = lseek(file->copy, 0, SEEK_CUR);
-  if (flags & O_APPEND) offset = file->status.st_size;
-  // The kernel rejects the call, or it changes nothing.
-  if ((flags & O_ACCMODE) == O_RDONLY || offset < 0 || !count || offset > INT64_MAX - (int64_t)count) return 0;
-  // A file from `memfd_create` is memory that no measurement of processes finds.
-  if (
-    (size_t)file->status.st_blocks * 512 > self->machine->most_memory && !file->status.st_nlink
-    && !is_on_disk(self->machine, file)) {
+  // A file from `memfd_create` is memory that can grow too fast for the measurements of processes.
+  if ((size_t)file->status.st_blocks * 512 > machine->most_memory && !file->status.st_nlink && !is_on_disk(machine, file)) {
     self->finding = TOO_LARGE;
     return -ENOMEM;
   }
-  return note_change(self, file, offset, offset + count);
+  return 0;
+}
+
+// MARK: Writes
+
+/// Where a write begins; -1 if the kernel will reject it, or if it changes nothing.
+static int64_t start_of_write(const open_file *file, int64_t offset, size_t count, int flags) {
+  if (offset < 0) offset = lseek(file->copy, 0, SEEK_CUR);
+  if (flags & O_APPEND) offset = file->status.st_size;
+  return (flags & O_ACCMODE) == O_RDONLY || !count || offset > INT64_MAX - (int64_t)count ? -1 : offset;
+}
+
+static void report_write(vt_machine *machine, const open_file *file, int64_t start, const void *bytes, size_t count) {
+  report_change(machine, (vt_change){VT_WRITTEN, file->status.st_ino, .offset = start, .bytes = bytes, .count = count});
+}
+
+/// Reports the first bytes of the thread's buffers.
+static void report_buffers(thread *self, const open_file *file, int64_t start, buffers *data, size_t count) {
+  for (size_t part; (part = MIN(count, MOST_BYTES)); count -= part, start += part) {
+    // Only the end of the thread can make this fail, because the kernel has just read the same bytes.
+    if (!read_buffers(self, data, self->machine->scratch, part)) return;
+    report_write(self->machine, file, start, self->machine->scratch, part);
+    skip_bytes(data, part);
+  }
+}
+
+/// Writes the first half of the first buffer.
+static int64_t write_half(thread *self, const transfer *transfer) {
+  const struct iovec *part = transfer->data->parts;
+  while (!part->iov_len) part++;
+  long number = transfer->offset < 0 ? SYS_write : SYS_pwrite64;
+  return perform_as(self, number, self->call.arguments[0], (pointer)part->iov_base, (part->iov_len + 1) / 2, transfer->offset);
 }
 
 bool syncs_writes(const open_file *file, int file_flags) {
@@ -50,24 +72,51 @@ bool syncs_writes(const open_file *file, int file_flags) {
 }
 
 int64_t write_to_file(thread *self, const open_file *file, const transfer *transfer) {
+  vt_machine *machine = self->machine;
   int flags = fcntl(file->copy, F_GETFL) | (transfer->file_flags & RWF_APPEND ? O_APPEND : 0);
-  int64_t error = note_write(self, file, transfer->offset, transfer->data->size, flags);
-  if (error || !(flags & O_DSYNC || transfer->file_flags & (RWF_DSYNC | RWF_SYNC))) return error ?: NATIVE;
-  int64_t result = perform(self);
-  return result < 0 ? result : wait_for_sync(self, file, result);
+  int64_t start = start_of_write(file, transfer->offset, transfer->data->size, flags);
+  if (start < 0) return NATIVE;
+  int64_t fault = begin_file_action(self, VT_AT_WRITE, file);
+  int64_t error = fault < 0 ? fault : find_room(self, file, start + transfer->data->size);
+  if (error) return error;
+  touch(machine, file->inode, MODIFIED | CHANGED);
+  bool syncs = flags & O_DSYNC || transfer->file_flags & (RWF_DSYNC | RWF_SYNC), reports = is_reported(machine, file);
+  if (!syncs && !reports && !self->call.has_place) return NATIVE;
+  int64_t result = fault == SHORT ? write_half(self, transfer) : perform(self);
+  if (result > 0 && reports) report_buffers(self, file, start, transfer->data, result);
+  return result > 0 && syncs ? wait_for_sync(self, file, result) : result;
 }
 
 int64_t write_for(thread *self, const open_file *file, const void *bytes, size_t count, int64_t offset) {
-  int64_t error = note_write(self, file, offset, count, fcntl(file->copy, F_GETFL));
+  // An earlier part of the same call may have made the file longer.
+  open_file present = *file;
+  if (fstat(file->copy, &present.status)) vt_fail("fstat");
+  int64_t start = start_of_write(&present, offset, count, fcntl(file->copy, F_GETFL));
+  int64_t error = start < 0 ? 0 : find_room(self, &present, start + count);
   if (error) return error;
   int64_t result = offset < 0 ? write(file->copy, bytes, count) : pwrite(file->copy, bytes, count, offset);
-  return result < 0 ? -errno : result;
+  if (result <= 0) return result ? -errno : 0;
+  touch(self->machine, file->inode, MODIFIED | CHANGED);
+  if (is_reported(self->machine, file)) report_write(self->machine, file, start, bytes, result);
+  return result;
+}
+
+// MARK: Sizes
+
+void note_size(vt_machine *machine, const open_file *file, int64_t size) {
+  touch(machine, file->inode, MODIFIED | CHANGED);
+  if (is_reported(machine, file)) report_change(machine, (vt_change){VT_RESIZED, file->status.st_ino, .offset = size});
+}
+
+static int64_t resize(thread *self, const open_file *file, int64_t size) {
+  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, file) ?: find_room(self, file, size) ?: perform(self);
+  if (!result) note_size(self->machine, file, size);
+  return result;
 }
 
 HANDLER(ftruncate, int descriptor, off_t size) {
   SCOPED_FILE file = borrow(self, descriptor);
-  if (file.error || size < 0 || !S_ISREG(file.status.st_mode) || !is_writable(&file)) return NATIVE;
-  return note_change(self, &file, size, size) ?: NATIVE;
+  return file.error || size < 0 || !S_ISREG(file.status.st_mode) || !is_writable(&file) ? NATIVE : resize(self, &file, size);
 }
 
 HANDLER(truncate, pointer path, off_t size) {
@@ -76,18 +125,35 @@ HANDLER(truncate, pointer path, off_t size) {
   SCOPED_DESCRIPTOR found = file.copy = read_path(self, path, name) ? -1 : find_file(self, AT_FDCWD, name, true, &file.status);
   if (found < 0 || size < 0 || !S_ISREG(file.status.st_mode)) return NATIVE;
   file.inode = find_inode(machine, file.status.st_dev, file.status.st_ino);
-  return note_change(self, &file, size, size) ?: NATIVE;
+  return resize(self, &file, size);
 }
 
 HANDLER(fallocate, int descriptor, int mode, off_t offset, off_t size) {
   SCOPED_FILE file = borrow(self, descriptor);
-  if (file.error || offset < 0 || size <= 0 || offset > INT64_MAX - size || !S_ISREG(file.status.st_mode) || !is_writable(&file)) {
-    return NATIVE;
+  if (file.error || offset < 0 || size <= 0 || offset > INT64_MAX - size) return NATIVE;
+  if (!S_ISREG(file.status.st_mode) || !is_writable(&file)) return NATIVE;
+  bool punches = mode == (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE);
+  if (mode & ~FALLOC_FL_KEEP_SIZE && !punches) return refuse(self, EOPNOTSUPP, "fallocate that zeroes, moves or unshares a range");
+  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, &file) ?: punches ? perform(self) : find_room(self, &file, offset + size);
+  if (result) return result;
+  touch(machine, file.inode, MODIFIED | CHANGED);
+  if (punches && is_reported(machine, &file)) {
+    report_change(machine, (vt_change){VT_ZEROED, file.status.st_ino, .offset = offset, .count = size});
   }
-  int64_t error = note_change(self, &file, offset, offset + size);
-  if (error || mode & ~FALLOC_FL_KEEP_SIZE) return error ?: NATIVE;
+  if (mode || offset + size <= file.status.st_size) return 0;
   // Servers reserve hundreds of megabytes for their logs. A hole reads the same, and needs no memory.
-  return !mode && offset + size > file.status.st_size ? perform_as(self, SYS_ftruncate, descriptor, offset + size) : 0;
+  result = perform_as(self, SYS_ftruncate, descriptor, offset + size);
+  if (!result) note_size(machine, &file, offset + size);
+  return result;
+}
+
+// MARK: Mappings
+
+static void note_shared_mapping(thread *self, const open_file *file, int protection) {
+  // The mapping can be made writable later.
+  if ((fcntl(file->copy, F_GETFL) & O_ACCMODE) != O_RDWR || !is_on_disk(self->machine, file)) return;
+  report_change(self->machine, (vt_change){VT_MAPPED, file->status.st_ino, .descriptor = file->copy});
+  if (protection & PROT_WRITE) note_approximation(self, "Writes to a mapped file do not change its times before msync.");
 }
 
 HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descriptor, off_t offset) {
@@ -96,42 +162,37 @@ HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descr
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error) return NATIVE;
   if (flags & MAP_SHARED) {
-    // The mapping can be made writable later.
-    if (is_writable(&file)) file.inode->is_mapped = true;
-    if (protection & PROT_WRITE && is_on_disk(machine, &file)) {
-      note_approximation(self, "Writes to a mapped file do not change its times before msync.");
-    }
+    note_shared_mapping(self, &file, protection);
     return NATIVE;
   }
-  if (!has_random_instructions(self, &file)) return NATIVE;
+  if (!has_random_instructions(self, &file) && !machine->interest.functions) return NATIVE;
   int64_t start = perform(self);
-  if (start > 0) patch_mapping(self, &file, start, offset, size);
+  if (start < 0 || !S_ISREG(file.status.st_mode)) return start;
+  patch_mapping(self, &file, start, offset, size);
+  set_breakpoints(self, file.copy, start, offset, size);
   return start;
 }
 
 // MARK: Syncs
 
-pending_sync *request_sync(vt_machine *machine, const open_file *file, void *owner, void (*finish)(pending_sync *)) {
-  if (file && (!S_ISREG(file->status.st_mode) || !is_on_disk(machine, file))) return NULL;
+/// The change says what is to be durable.
+static pending_sync *add_sync(vt_machine *machine, vt_change change, void *owner, void (*finish)(pending_sync *)) {
   pending_sync **link = &machine->syncs, *new = allocate(sizeof *new);
-  *new = (pending_sync){
-    {.number = ++machine->sync_count, .changed_until = INT64_MAX}, .copy = -1, .owner = owner, .finish = finish, .notified = -1};
-  if (file) {
-    // Another thread may close the program's descriptor before the caller has read the file.
-    new->copy = fcntl(file->copy, F_DUPFD_CLOEXEC, 3);
-    if (new->copy < 0) vt_fail("copying the descriptor of a program");
-    new->inode = file->inode;
-    new->sync.inode = file->status.st_ino;
-    snprintf(new->sync.path, sizeof new->sync.path, "/proc/self/fd/%d", new->copy);
-  }
+  *new = (pending_sync){.number = ++machine->sync_count, .may_fail = true, .owner = owner, .finish = finish, .notified = -1};
+  change.kind = VT_SYNC_BEGUN;
+  change.sync = new->number;
+  machine->observer.take_change(machine->observer.context, &change);
   while (*link) link = &(*link)->next;
   return *link = new;
+}
+
+pending_sync *request_sync(vt_machine *machine, const open_file *file, void *owner, void (*finish)(pending_sync *)) {
+  return is_on_disk(machine, file) ? add_sync(machine, (vt_change){.inode = file->status.st_ino}, owner, finish) : NULL;
 }
 
 static void remove_sync(pending_sync **link) {
   pending_sync *old = *link;
   *link = old->next;
-  close_descriptor(&old->copy);
   close_descriptor(&old->notified);
   free(old);
 }
@@ -151,65 +212,61 @@ static void end_wait(pending_sync *sync) {
   make_ready(sync->owner);
 }
 
-static int64_t await(thread *self, pending_sync *sync, int64_t result) {
-  if (!sync) return result;
+/// `fault` is the result of `begin_action`.
+static int64_t await(thread *self, vt_change change, inode *folder, int64_t fault, int64_t result) {
+  if (fault == WAITS) return WAITS;
+  change.error = (int)-fault;
+  pending_sync *sync = add_sync(self->machine, change, self, end_wait);
+  sync->may_fail = self->call.number != SYS_sync;
   sync->event.res = result;
+  sync->folder = folder;
+  sync->changes = folder ? folder->changes : 0;
   block(self, SYNC, NEVER);
   return WAITS;
 }
 
 int64_t wait_for_sync(thread *self, const open_file *file, int64_t result) {
-  return await(self, request_sync(self->machine, file, self, end_wait), result);
+  if (!is_on_disk(self->machine, file)) return result;
+  // The thread cannot be halted before this sync without writing again. The place after the write stands for that one.
+  end_action(self);
+  self->call.is_announced = true;
+  return await(self, (vt_change){.inode = file->status.st_ino}, NULL, begin_file_action(self, VT_AT_SYNC, file), result);
 }
 
 static int64_t sync_file(thread *self, int descriptor) {
   SCOPED_FILE file = borrow(self, descriptor);
-  if (file.error) return file.error;
-  if (S_ISDIR(file.status.st_mode)) {
-    note_approximation(self, "The names of files are durable at once, so the sync of a folder does nothing.");
-  }
-  return S_ISREG(file.status.st_mode) || S_ISDIR(file.status.st_mode) ? wait_for_sync(self, &file, 0) : -EINVAL;
+  if (file.error || (!S_ISREG(file.status.st_mode) && !S_ISDIR(file.status.st_mode))) return file.error ?: -EINVAL;
+  if (!is_on_disk(self->machine, &file)) return 0;
+  inode *folder = S_ISDIR(file.status.st_mode) ? file.inode : NULL;
+  // The disk has nothing to do.
+  if (folder && folder->changes == folder->synced_changes) return 0;
+  return await(self, (vt_change){.inode = file.status.st_ino}, folder, begin_file_action(self, VT_AT_SYNC, &file), 0);
 }
 
 HANDLER(fsync, int descriptor) { return sync_file(self, descriptor); }
 HANDLER(fdatasync, int descriptor) { return sync_file(self, descriptor); }
-HANDLER(sync) { return wait_for_sync(self, NULL, 0); }
+HANDLER(sync) { return await(self, (vt_change){0}, NULL, begin_action(self, VT_AT_SYNC, "/", NULL), 0); }
 
 HANDLER(syncfs, int descriptor) {
   SCOPED_FILE file = borrow(self, descriptor);
-  return file.error ?: wait_for_sync(self, NULL, 0);
+  return file.error ?: is_on_disk(machine, &file) ? typed_sync(machine, self) : 0;
 }
 
 HANDLER(msync, pointer address, size_t size, int flags) {
   if (!(flags & MS_SYNC) || flags & ~(MS_SYNC | MS_INVALIDATE) || address % PAGE_SIZE) return NATIVE;
-  shared_place place = find_shared_place(self->process, address);
+  char path[PATH_MAX];
+  shared_place place = find_shared_place(self->process, address, path);
   if (!place.device || (machine->network && place.device != machine->disk_device)) return NATIVE;
   touch(machine, find_inode(machine, place.device, place.inode), MODIFIED | CHANGED);
-  pending_sync *sync = request_sync(machine, NULL, self, end_wait);
-  sync->sync.inode = place.inode;
-  return await(self, sync, 0);
+  return await(self, (vt_change){.inode = place.inode}, NULL, begin_action(self, VT_AT_SYNC, path, NULL), 0);
 }
 
-bool vt_next_sync(vt_machine *machine, vt_sync *sync) {
-  pending_sync *next = machine->syncs;
-  while (next && next->is_told) next = next->next;
-  if (!next) return false;
-  next->is_told = true;
-  *sync = next->sync;
-  inode *inode = next->inode;
-  if (!inode || inode->is_mapped) return true;
-  sync->changed_from = inode->changed_from;
-  sync->changed_until = inode->changed_until;
-  inode->changed_from = INT64_MAX;
-  inode->changed_until = 0;
-  return true;
-}
-
-void vt_finish_sync(vt_machine *machine, uint64_t number, bool succeeded) {
+void vt_finish_sync(vt_machine *machine, uint64_t number, int error) {
   pending_sync **link = &machine->syncs;
-  while (*link && (*link)->sync.number != number) link = &(*link)->next;
+  while (*link && (*link)->number != number) link = &(*link)->next;
   if (!*link) return;
-  if (!succeeded) (*link)->event.res = machine->is_disk_full ? -ENOSPC : -EIO;
+  if (error && (*link)->may_fail) (*link)->event.res = -error;
+  if (!error && (*link)->folder) (*link)->folder->synced_changes = (*link)->changes;
   (*link)->finish(*link);
   remove_sync(link);
   machine->changes++;

@@ -1,5 +1,5 @@
 // The calls that open, create, rename and remove files, and that change their attributes. The kernel carries them out, and the
-// host sets the times that they change.
+// host sets the times that they change, and reports them to the observer.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -13,6 +13,11 @@ int find_file(const thread *self, int folder, const char *name, bool follows_lin
   *path = 0;
   // Of the links in `/proc` that lead to open files, only one at the beginning is followed. Programs shorten long paths with it.
   if (!strncmp(name, "/proc/self/fd/", 14)) sscanf(name, "/proc/self/fd/%9d%n", &folder, &length);
+  if (!strncmp(name, "/dev/fd/", 8)) sscanf(name, "/dev/fd/%9d%n", &folder, &length);
+  if (!strncmp(name, "/proc/self/cwd/", 15)) {
+    folder = AT_FDCWD;
+    length = 14;
+  }
   if (length || *name != '/') {
     snprintf(link, sizeof link, folder == AT_FDCWD ? "/proc/%d/cwd" : "/proc/%d/fd/%d", self->tid, folder);
     if (stat(link, status)) return -errno;
@@ -33,7 +38,7 @@ int find_file(const thread *self, int folder, const char *name, bool follows_lin
   return file < 0 ? -errno : file;
 }
 
-// MARK: Times
+// MARK: Names
 
 /// How a call names a file. Without a path, it means the descriptor `folder`.
 typedef struct {
@@ -49,48 +54,137 @@ static file_name with_flags(int folder, pointer path, int flags) {
   return (file_name){folder, path, !(flags & AT_SYMLINK_NOFOLLOW)};
 }
 
-/// The file, or the folder that has it; a null pointer if there is none.
-static inode *look_up(thread *self, file_name file, bool wants_folder) {
+/// Returns a null pointer if there is no such file.
+static inode *look_up(thread *self, file_name file, struct stat *status) {
   char name[PATH_MAX] = "";
-  struct stat status;
   if (file.path && read_path(self, file.path, name)) return NULL;
-  if (wants_folder) {
-    size_t length = strlen(name);
-    while (length > 1 && name[length - 1] == '/') length--;
-    while (length && name[length - 1] != '/') length--;
-    name[length] = 0;
-  }
-  SCOPED_DESCRIPTOR found = find_file(self, file.folder, name, file.follows_links || wants_folder, &status);
-  return found < 0 ? NULL : find_inode(self->machine, status.st_dev, status.st_ino);
+  SCOPED_DESCRIPTOR found = find_file(self, file.folder, name, file.follows_links, status);
+  return found < 0 ? NULL : find_inode(self->machine, status->st_dev, status->st_ino);
 }
 
-static void note_new_file(thread *self, file_name file) {
-  touch(self->machine, look_up(self, file, false), ACCESSED | MODIFIED | CHANGED | BORN);
-  touch(self->machine, look_up(self, file, true), MODIFIED | CHANGED);
+/// A name in a folder.
+typedef struct {
+  /// Null pointers if they do not exist.
+  inode *folder, *file;
+  bool is_on_disk;
+  /// The absolute path, and where its last part begins.
+  char path[2 * PATH_MAX];
+  const char *name;
+} entry;
+
+static void find_entry_at(thread *self, int start, char *path, entry *found) {
+  size_t length = strlen(path);
+  while (length > 1 && path[length - 1] == '/') path[--length] = 0;
+  while (length && path[length - 1] != '/') length--;
+  char name[PATH_MAX];
+  strcpy(name, path + length);
+  path[length] = 0;
+  open_file folder = {0};
+  SCOPED_DESCRIPTOR copy = folder.copy = find_file(self, start, path, true, &folder.status);
+  *found = (entry){.name = ""};
+  if (copy == -ELOOP || (copy < 0 && !strncmp(path, "/proc/", 6))) {
+    note_approximation(self, "A loss of power may undo a change of a name whose path has a link of /proc in it, even after a sync.");
+  }
+  if (copy < 0) return;
+  found->folder = find_inode(self->machine, folder.status.st_dev, folder.status.st_ino);
+  found->is_on_disk = is_on_disk(self->machine, &folder);
+  if (strcmp(path_of(copy, found->path), "/")) strcat(found->path, "/");
+  found->name = strcpy(strchr(found->path, 0), name);
+  struct stat status;
+  if (!fstatat(copy, name, &status, AT_SYMLINK_NOFOLLOW)) found->file = find_inode(self->machine, status.st_dev, status.st_ino);
+}
+
+static void find_entry(thread *self, file_name file, entry *found) {
+  char path[PATH_MAX];
+  if (read_path(self, file.path, path)) *path = 0;
+  find_entry_at(self, file.folder, path, found);
+}
+
+static vt_name name_of(const entry *entry) { return (vt_name){entry->folder ? entry->folder->number : 0, entry->name}; }
+
+static void touch_entry(vt_machine *machine, const entry *entry) {
+  touch(machine, entry->file, CHANGED);
+  touch(machine, entry->folder, MODIFIED | CHANGED);
+}
+
+/// The entry has just been created.
+static void note_new_file(thread *self, const entry *new) {
+  char target[PATH_MAX];
+  struct stat status;
+  SCOPED_DESCRIPTOR file = new->folder ? find_file(self, AT_FDCWD, new->path, false, &status) : -1;
+  if (file < 0) return;
+  touch_entry(self->machine, new);
+  touch(self->machine, find_inode(self->machine, status.st_dev, status.st_ino), ACCESSED | MODIFIED | CHANGED | BORN);
+  ssize_t length = S_ISLNK(status.st_mode) ? readlinkat(file, "", target, sizeof target) : 0;
+  vt_change change = {VT_CREATED, status.st_ino, name_of(new), .mode = status.st_mode, .bytes = target, .count = MAX(length, 0)};
+  if (new->is_on_disk) report_change(self->machine, change);
+}
+
+/// Carries out a call that creates an entry. It is a place unless it is going to fail.
+static int64_t perform_creation(thread *self, const entry *new) {
+  return (new->is_on_disk && !new->file ? begin_action(self, VT_AT_CREATE, new->path, NULL) : 0) ?: perform(self);
 }
 
 static int64_t create(thread *self, file_name file) {
-  int64_t result = perform(self);
-  if (!result) note_new_file(self, file);
+  entry new;
+  find_entry(self, file, &new);
+  int64_t result = perform_creation(self, &new);
+  if (!result) note_new_file(self, &new);
   return result;
 }
 
-/// Carries out a call that changes which file some names have. A name with a path of 0 is left out.
-static int64_t change_names(thread *self, file_name linked, file_name first, file_name second) {
-  // The folder of a name cannot be found once it has been renamed itself.
-  inode *files[] = {
-    linked.path ? look_up(self, linked, false) : NULL, look_up(self, first, false),
-    second.path ? look_up(self, second, false) : NULL};
-  inode *folders[] = {look_up(self, first, true), second.path ? look_up(self, second, true) : NULL};
-  int64_t result = perform(self);
-  for (size_t place = 0; place < COUNT(files) && !result; place++) touch(self->machine, files[place], CHANGED);
-  for (size_t place = 0; place < COUNT(folders) && !result; place++) touch(self->machine, folders[place], MODIFIED | CHANGED);
-  return result;
+static int64_t add_link(thread *self, file_name file) {
+  entry new;
+  find_entry(self, file, &new);
+  int64_t result = perform_creation(self, &new);
+  if (result) return result;
+  find_entry(self, file, &new);
+  touch_entry(self->machine, &new);
+  if (new.is_on_disk && new.file) report_change(self->machine, (vt_change){VT_LINKED, new.file->number, name_of(&new)});
+  return 0;
 }
+
+static int64_t remove_name(thread *self, file_name file) {
+  entry old;
+  find_entry(self, file, &old);
+  int64_t result = (old.is_on_disk && old.file ? begin_action(self, VT_AT_REMOVE, old.path, NULL) : 0) ?: perform(self);
+  if (result) return result;
+  touch_entry(self->machine, &old);
+  if (old.is_on_disk) report_change(self->machine, (vt_change){VT_REMOVED, .name = name_of(&old)});
+  return 0;
+}
+
+static int64_t change_name(thread *self, file_name from, file_name to, bool exchanges) {
+  entry old, new;
+  find_entry(self, from, &old);
+  find_entry(self, to, &new);
+  bool is_on_disk = old.is_on_disk || new.is_on_disk;
+  int64_t result = (is_on_disk && old.file ? begin_action(self, VT_AT_RENAME, old.path, new.path) : 0) ?: perform(self);
+  if (result) return result;
+  touch_entry(self->machine, &old);
+  touch_entry(self->machine, &new);
+  vt_change change = {exchanges ? VT_EXCHANGED : VT_RENAMED, .name = name_of(&old), .other_name = name_of(&new)};
+  if (is_on_disk) report_change(self->machine, change);
+  return 0;
+}
+
+void note_bound_socket(thread *self, pointer path) {
+  entry new;
+  find_entry(self, named(path), &new);
+  note_new_file(self, &new);
+}
+
+// MARK: Attributes
 
 static int64_t change_attributes(thread *self, file_name file) {
+  vt_machine *machine = self->machine;
+  struct stat status;
   int64_t result = perform(self);
-  if (!result) touch(self->machine, look_up(self, file, false), CHANGED);
+  inode *changed = result ? NULL : look_up(self, file, &status);
+  touch(machine, changed, CHANGED);
+  if (changed && changed->device == machine->disk_device) {
+    report_change(machine, (vt_change){VT_MODE_CHANGED, changed->number, .mode = status.st_mode});
+  }
   return result;
 }
 
@@ -103,7 +197,7 @@ static int64_t change_owner(thread *self, file_name file) {
 /// `times` are those of access and of modification, or a null pointer for the present.
 static int64_t set_times(thread *self, file_name file, const struct timespec times[2]) {
   int64_t result = perform(self);
-  inode *inode = result ? NULL : look_up(self, file, false);
+  inode *inode = result ? NULL : look_up(self, file, &(struct stat){0});
   if (!inode || (times && times[0].tv_nsec == UTIME_OMIT && times[1].tv_nsec == UTIME_OMIT)) return result;
   touch(self->machine, inode, CHANGED);
   for (int place = 0; place < 2; place++) {
@@ -125,8 +219,6 @@ static int64_t set_microseconds(thread *self, file_name file, pointer address) {
     self, file, (struct timespec[]){{given[0].tv_sec, given[0].tv_usec * 1000}, {given[1].tv_sec, given[1].tv_usec * 1000}});
 }
 
-static const file_name none;
-
 HANDLER(mkdir, pointer path) { return create(self, named(path)); }
 HANDLER(mkdirat, int folder, pointer path) { return create(self, named_in(folder, path)); }
 HANDLER(mknod, pointer path) { return create(self, named(path)); }
@@ -134,22 +226,19 @@ HANDLER(mknodat, int folder, pointer path) { return create(self, named_in(folder
 HANDLER(symlink, pointer target, pointer path) { return create(self, named(path)); }
 HANDLER(symlinkat, pointer target, int folder, pointer path) { return create(self, named_in(folder, path)); }
 
-HANDLER(unlink, pointer path) { return change_names(self, none, named(path), none); }
-HANDLER(rmdir, pointer path) { return change_names(self, none, named(path), none); }
-HANDLER(unlinkat, int folder, pointer path) { return change_names(self, none, named_in(folder, path), none); }
-HANDLER(link, pointer old, pointer new) { return change_names(self, named(old), named(new), none); }
-HANDLER(rename, pointer old, pointer new) { return change_names(self, none, named(old), named(new)); }
-
-HANDLER(linkat, int old_folder, pointer old, int new_folder, pointer new, int flags) {
-  return change_names(self, (file_name){old_folder, old, flags & AT_SYMLINK_FOLLOW}, named_in(new_folder, new), none);
-}
+HANDLER(unlink, pointer path) { return remove_name(self, named(path)); }
+HANDLER(rmdir, pointer path) { return remove_name(self, named(path)); }
+HANDLER(unlinkat, int folder, pointer path) { return remove_name(self, named_in(folder, path)); }
+HANDLER(link, pointer old, pointer new) { return add_link(self, named(new)); }
+HANDLER(linkat, int old_folder, pointer old, int new_folder, pointer new) { return add_link(self, named_in(new_folder, new)); }
+HANDLER(rename, pointer old, pointer new) { return change_name(self, named(old), named(new), false); }
 
 HANDLER(renameat, int old_folder, pointer old, int new_folder, pointer new) {
-  return change_names(self, none, named_in(old_folder, old), named_in(new_folder, new));
+  return change_name(self, named_in(old_folder, old), named_in(new_folder, new), false);
 }
 
-HANDLER(renameat2, int old_folder, pointer old, int new_folder, pointer new) {
-  return typed_renameat(machine, self, old_folder, old, new_folder, new);
+HANDLER(renameat2, int old_folder, pointer old, int new_folder, pointer new, unsigned flags) {
+  return change_name(self, named_in(old_folder, old), named_in(new_folder, new), flags & RENAME_EXCHANGE);
 }
 
 HANDLER(chmod, pointer path) { return change_attributes(self, followed(path)); }
@@ -235,6 +324,29 @@ static bool is_installed(const char *name) {
   return (!strncmp(name, "/usr/", 5) || !strncmp(name, "/lib/", 5)) && !strstr(name, "..");
 }
 
+/// Tells the observer of the place before a file is created.
+static int64_t begin_creation(thread *self, file_name file) {
+  if (!(self->machine->interest.actions >> VT_AT_CREATE & 1)) return 0;
+  entry new;
+  find_entry(self, file, &new);
+  return new.is_on_disk ? begin_action(self, VT_AT_CREATE, new.path, NULL) : 0;
+}
+
+/// The name that the program has given may have been that of a link.
+static void note_opened_file(thread *self, const open_file *opened, bool is_unnamed) {
+  char path[PATH_MAX];
+  entry new;
+  if (!S_ISREG(opened->status.st_mode)) return;
+  if (!is_unnamed) {
+    find_entry_at(self, AT_FDCWD, path_of(opened->copy, path), &new);
+    return note_new_file(self, &new);
+  }
+  touch(self->machine, opened->inode, ACCESSED | MODIFIED | CHANGED | BORN);
+  if (is_on_disk(self->machine, opened)) {
+    report_change(self->machine, (vt_change){VT_CREATED, opened->status.st_ino, .mode = opened->status.st_mode});
+  }
+}
+
 static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mode) {
   vt_machine *machine = self->machine;
   char name[PATH_MAX];
@@ -252,16 +364,20 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   if (found >= 0 && status.st_dev == machine->terminal_device) machine->has_hidden_signals = true;
   bool creates = found < 0 && flags & O_CREAT, is_unnamed = (flags & O_TMPFILE) == O_TMPFILE;
   bool truncates = found >= 0 && flags & O_TRUNC && S_ISREG(status.st_mode);
-  if (!creates && !is_unnamed && !truncates && !(flags & O_DIRECT)) return NATIVE;
+  // The host does not follow the links in `/proc`, and may have missed a file that is there.
+  bool may_truncate = found == -ELOOP && flags & O_TRUNC;
+  if (!creates && !is_unnamed && !truncates && !may_truncate && !(flags & O_DIRECT)) return NATIVE;
+  const open_file old = {.copy = found, .status = status};
+  error = creates ? begin_creation(self, file) : truncates ? begin_file_action(self, VT_AT_TRUNCATE, &old) : 0;
+  if (error) return error;
   // Older kernels do not have it for files in memory.
   if (flags & O_DIRECT) note_approximation(self, "O_DIRECT has no effect.");
   int64_t result = flags & O_DIRECT ? perform_open(self, file, flags & ~O_DIRECT, mode) : perform(self);
   if (result < 0) return result;
   SCOPED_FILE opened = borrow(self, (int)result);
   if (opened.error) return result;
-  if (truncates) note_change(self, &opened, 0, 0);
-  if (creates || is_unnamed) touch(machine, opened.inode, ACCESSED | MODIFIED | CHANGED | BORN);
-  if (creates) touch(machine, look_up(self, file, true), MODIFIED | CHANGED);
+  if (creates || is_unnamed) note_opened_file(self, &opened, is_unnamed);
+  if ((truncates || may_truncate) && S_ISREG(opened.status.st_mode)) note_size(machine, &opened, 0);
   return result;
 }
 
@@ -278,6 +394,4 @@ HANDLER(openat2, int folder, pointer path, pointer how_at, size_t size) {
   if (how.resolve & RESOLVE_IN_ROOT) return refuse(self, ENOSYS, "openat2 with RESOLVE_IN_ROOT");
   return open_file_for(self, named_in(folder, path), (int)how.flags, (mode_t)how.mode);
 }
-
-void note_bound_socket(thread *self, pointer path) { note_new_file(self, named(path)); }
 #endif

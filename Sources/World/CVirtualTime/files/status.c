@@ -22,6 +22,7 @@ void touch(vt_machine *machine, inode *file, int times) {
   if (times & ACCESSED) file->accessed = machine->wall;
   if (times & MODIFIED) file->modified = machine->wall;
   if (times & CHANGED) file->changed = machine->wall;
+  if (times & CHANGED) file->changes++;
   if (times & BORN) file->born = machine->wall;
 }
 

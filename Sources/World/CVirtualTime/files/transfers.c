@@ -127,7 +127,7 @@ static int64_t read_file(thread *self, const open_file *file, const transfer *tr
   // Newer kernels call files without a name regular.
   if (S_ISDIR(mode) || (S_ISREG(mode) && (file->status.st_size || !is_anonymous(file, "")))) {
     if (is_own_device(machine, file->status.st_dev)) note_access(machine, file->inode);
-    return NATIVE;
+    return begin_file_action(self, VT_AT_READ, file) ?: self->call.has_place ? perform(self) : NATIVE;
   }
   if (transfer->offset >= 0) return NATIVE;
   bool is_plain = !is_indirect(self) && !(transfer->flags & (MSG_WAITALL | MSG_OOB)) && !is_terminal(&file->status);
@@ -165,9 +165,13 @@ static int64_t write_to_output(thread *self, const buffers *data, buffer *output
     return WAITS;
   }
   size_t size = MIN(data->size, 8 * most);
-  if (read_buffers(self, data, extend(output, size), size)) return size;
-  output->count -= size;
-  return -EFAULT;
+  char *bytes = extend(output, size);
+  if (!read_buffers(self, data, bytes, size)) {
+    output->count -= size;
+    return -EFAULT;
+  }
+  note_output(self, bytes, size);
+  return size;
 }
 
 static int64_t write_file(thread *self, const open_file *file, const transfer *transfer) {

@@ -84,6 +84,109 @@ typedef int64_t (*vt_network)(void *context, vt_socket_call *call);
 /// Wakes the threads that wait for a socket, because something has arrived there.
 void vt_wake_socket(vt_machine *machine, int socket);
 
+// MARK: Changes of the disk
+
+typedef enum {
+  /// A new file has got its first name. Its `folder` is 0 if it has none. The bytes are the target of a symbolic link.
+  VT_CREATED,
+  VT_LINKED, VT_REMOVED, VT_RENAMED, VT_EXCHANGED,
+  VT_WRITTEN,
+  /// The new size is in `offset`.
+  VT_RESIZED,
+  /// `count` bytes have become zeros.
+  VT_ZEROED,
+  VT_MODE_CHANGED,
+  /// Programs may now write to the file without a system call. The caller can read it through `descriptor` during the call.
+  VT_MAPPED,
+  /// A program wants the file to be durable, or all files if the inode is 0. It waits until `vt_finish_sync`.
+  VT_SYNC_BEGUN,
+} vt_change_kind;
+
+/// A name in the folder with this inode.
+typedef struct {
+  uint64_t folder;
+  const char *name;
+} vt_name;
+
+/// Something that a program has just done to a file on the disk.
+typedef struct {
+  vt_change_kind kind;
+  uint64_t inode;
+  /// The second one is the new name of a file that is renamed.
+  vt_name name, other_name;
+  uint32_t mode;
+  int64_t offset;
+  const void *bytes;
+  size_t count;
+  int descriptor;
+  /// Of a sync: its number, and the `errno` with which it has to fail, or 0.
+  uint64_t sync;
+  int error;
+} vt_change;
+
+// MARK: Places
+
+/// What a thread does at a place. All but the last three are about a file on the disk.
+typedef enum {
+  VT_AT_WRITE, VT_AT_TRUNCATE, VT_AT_SYNC, VT_AT_CREATE, VT_AT_RENAME, VT_AT_REMOVE, VT_AT_READ,
+  VT_AT_SEND, VT_AT_OUTPUT, VT_AT_FUNCTION,
+} vt_action;
+
+/// A moment at which the caller can halt a machine.
+typedef struct {
+  vt_action action;
+  /// Output has only the place after it, and a function only the one before it.
+  bool is_after;
+  /// Relative to the working folder if the file is below it. The second path is the new one of a file that is renamed.
+  const char *path, *other_path;
+  /// Of output.
+  const char *bytes;
+  size_t count;
+  /// The number that the caller has given the function.
+  int function;
+  /// The real number of the thread, and the registers from which its stack can be unwound.
+  int tid;
+  uint64_t instruction, stack, frame;
+} vt_place;
+
+/// Where an executable file has the first instruction of a function, and at which address it wants to have it.
+typedef struct {
+  uint64_t offset, address;
+  /// From 0 to 63.
+  int function;
+} vt_function;
+
+/// A write that transfers only a part of its bytes.
+enum { VT_SHORT = -1 };
+
+/// Is called while programs run, and must not call this library.
+typedef struct {
+  void *context;
+  void (*take_change)(void *context, const vt_change *);
+  /// Returns true to let `vt_run` return before any thread does anything else.
+  bool (*halts_at)(void *context, const vt_place *);
+  /// Returns the `errno` with which an action on a file fails, VT_SHORT, or 0.
+  int (*fails_at)(void *context, const vt_place *);
+  /// Finds the functions of the file at this path whose calls are places. Returns their number.
+  size_t (*find_functions)(void *context, const char *path, vt_function *room, size_t count);
+} vt_observer;
+
+/// What the observer is told besides syncs. It changes nothing for the programs, unless the observer halts or fails them.
+typedef struct {
+  bool changes;
+  /// One bit for each `vt_action`, and one for each function.
+  unsigned actions;
+  uint64_t functions;
+} vt_interest;
+
+/// Only those functions can be places that were of interest when their files were loaded.
+void vt_observe(vt_machine *machine, vt_interest interest);
+
+/// Stops the thread at which the machine has just halted, or its goroutine if it is at a function of Go. The others go on. Returns
+/// false if there is no such thread.
+bool vt_hold(vt_machine *machine);
+void vt_release_held(vt_machine *machine);
+
 // MARK: Machines
 
 typedef enum {
@@ -112,6 +215,7 @@ typedef struct {
   size_t most_threads, most_memory;
   /// Whether `VT_CALLS` gets a line for each system call. This changes nothing for the programs.
   bool logs_calls;
+  vt_observer observer;
   /// With a network, the machine is isolated: it has its own sockets, name, user, process numbers and file system (Linux
   /// namespaces). Without one, the following members are ignored.
   vt_network network;
@@ -134,9 +238,9 @@ typedef enum {
 typedef struct {
   /// The next moment at which a program has something to do, on the monotonic clock; INT64_MAX if there is none.
   int64_t next;
-  /// What has happened during this `vt_run`: a program has read the wall clock, has written to a file on the disk,
-  /// or could not write because the disk is full.
-  bool reads_wall, writes_files, lacks_space;
+  /// What has happened during this `vt_run`: a program has read the wall clock, could not write because the disk is full, or has
+  /// reached a place at which the observer has halted the machine.
+  bool reads_wall, lacks_space, is_halted;
   vt_doubt doubt;
 } vt_state;
 
@@ -183,7 +287,7 @@ typedef struct {
   char *const *environment;
   /// Decides all random numbers that the program gets from the system.
   uint64_t seed;
-  /// Whether the next thread is chosen at random by the seed, and not the one that has waited longest.
+  /// Whether the seed chooses the next thread, and delays threads at system calls. Otherwise the one that has waited longest runs.
   bool shuffles_threads;
   /// Whether standard input is empty, and whether standard error goes to standard output.
   bool has_no_input, merges_output;
@@ -245,19 +349,8 @@ const char *vt_call_name(int call);
 
 // MARK: Files
 
-/// A file that a program wants to be durable. The thread waits until `vt_finish_sync`.
-typedef struct {
-  uint64_t number;
-  /// A path under which the caller can read the file, if there is one, and its inode. The inode 0 stands for all files.
-  char path[64];
-  uint64_t inode;
-  /// All bytes outside of this range are as they were at the last sync.
-  int64_t changed_from, changed_until;
-} vt_sync;
-
-/// Returns the next file to be synchronized; false if there is none.
-bool vt_next_sync(vt_machine *machine, vt_sync *sync);
-void vt_finish_sync(vt_machine *machine, uint64_t number, bool succeeded);
+/// Ends a sync, with an `errno` or with 0.
+void vt_finish_sync(vt_machine *machine, uint64_t number, int error);
 /// While the disk is full, its files cannot grow.
 void vt_set_disk_full(vt_machine *machine, bool is_full);
 

@@ -84,15 +84,16 @@ static bool handle_computation(thread *self) {
   return false;
 }
 
-/// With random threads, one call in eight lets another thread run first. Otherwise threads would only take turns when they
-/// wait, and few races would show.
+/// With random threads, one call in eight lets another thread run first, and some calls take between 1 µs and 2 ms. Otherwise
+/// threads would only take turns when they wait, requests would hardly ever overlap, and few races would show.
 static bool gives_way(thread *self) {
   vt_program *program = self->process->program;
   if (!program->shuffles_threads || self->machine->thread_count == 1) return false;
-  program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
-  if (program->shuffle >> 61) return false;
-  make_ready(self);
-  return true;
+  uint64_t random = program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
+  bool yields = !(random >> 61), is_delayed = !(random << 3 >> (64 - program->delay_bits));
+  if (is_delayed) block(self, NAP, self->machine->monotonic + (1000 << (random >> 32 & 0xFFFF) % 12));
+  if (yields && !is_delayed) make_ready(self);
+  return yields || is_delayed;
 }
 
 /// A thread that makes calls without ever waiting may be polling, and has to see time pass: a millisecond for every thousand
@@ -137,6 +138,7 @@ static bool handle_signal(thread *self, int signal) {
     self->finding = NOTHING;
     return !is_computing || handle_computation(self);
   }
+  if (signal == SIGTRAP && reaches_breakpoint(self)) return self->waits == READY;
   if (emulate_instruction(self, signal, &reads_time)) return reads_time ? !is_too_busy(self) : goes_on_silently(self);
   if (signal == SIGSYS && refuses_old_call(self)) return !is_too_busy(self);
   if (signal == SIGCHLD) {
@@ -197,7 +199,9 @@ void run_thread(thread *self) {
   show_clock(self);
   if (self->loop_length && stays_in_loop(self)) return;
   if (self->call.is_pending && !handle_call(self)) return;
-  while (!are_runs_abandoned) {
+  vt_machine *machine = self->machine;
+  while (!are_runs_abandoned && !machine->is_halted) {
+    if (self->breakpoint) leave_breakpoint(self);
     int status = self->missed_stop, signal = self->signal;
     self->missed_stop = self->signal = 0;
     if (!status && self->finding <= COMPUTING) {
@@ -205,7 +209,7 @@ void run_thread(thread *self) {
       status = resume(self, self->logged_call ? PTRACE_SYSCALL : PTRACE_CONT, signal);
     }
     // Whatever the thread has done may end the wait of another, but not its own next one.
-    self->machine->changes++;
+    machine->changes++;
     if (!handle_stop(self, status)) return;
   }
 }

@@ -192,6 +192,7 @@ void patch_executable(thread *self, pointer entry) {
   SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0 || fstat(file, &status)) return;
   const scanned_file *found = find_and_name_sites(self, file, &status);
+  set_breakpoints(self, file, entry - found->entry, 0, 0);
   for (size_t place = 0; place < ELEMENT_COUNT(site, found->sites); place++) {
     pointer address = ELEMENTS(site, found->sites)[place].address + entry - found->entry;
     if (!patch_memory(self, address, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) vt_fail("replacing rdrand");

@@ -61,7 +61,7 @@ int64_t wait_for(thread *self, wait_kind kind, int64_t due, int64_t at_timeout, 
 
 // MARK: The next thread
 
-static bool can_run(const thread *self) { return self->waits == READY && !self->process->is_stopped; }
+static bool can_run(const thread *self) { return self->waits == READY && !self->process->is_stopped && !self->is_held; }
 
 static thread *next_ready_thread(vt_machine *machine) {
   thread *first = NULL;
@@ -149,7 +149,9 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   machine->looks = 0;
   machine->state = (vt_state){.doubt = machine->state.doubt};
   int turns = 0;
-  while (turns < MOST_TURNS && !are_runs_abandoned) {
+  // The end of a sync may have halted the machine already.
+  if (!machine->is_halted) machine->halted = NULL;
+  while (turns < MOST_TURNS && !are_runs_abandoned && !machine->is_halted) {
     if (end_killed_process(machine)) continue;
     for (vt_program *program = machine->programs; program; program = program->next) pass_input(program);
     thread *next = next_ready_thread(machine);
@@ -168,6 +170,9 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   close_sockets(machine);
   note_wall_readings(machine);
   machine->state.next = turns < MOST_TURNS ? next_moment(machine) : monotonic + SECOND / 100000;
+  if (machine->is_halted) machine->state.next = monotonic;
+  machine->state.is_halted = machine->is_halted;
+  machine->is_halted = false;
   if (are_runs_abandoned) machine->state.next = NEVER;
   return machine->state;
 }

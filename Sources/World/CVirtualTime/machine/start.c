@@ -210,7 +210,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
   *machine = (vt_machine){
     .patience = settings->patience, .most_threads = settings->most_threads, .most_memory = settings->most_memory,
     .logs_calls = settings->logs_calls, .network = settings->network, .context = settings->context, .ip = settings->ip,
-    .booted = -FIRST_UPTIME, .root = -1, .listener = -1, .hangups = epoll_create1(EPOLL_CLOEXEC), .scratch = allocate(MOST_BYTES),
+    .observer = settings->observer, .booted = -FIRST_UPTIME, .root = -1, .listener = -1, .hangups = epoll_create1(EPOLL_CLOEXEC), .scratch = allocate(MOST_BYTES),
     .launch = mmap(NULL, sizeof(struct launch), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0),
   };
   bool has_room =
@@ -339,7 +339,8 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   vt_program *program = allocate(sizeof *program);
   *program = (vt_program){
     .random = command->seed, .shuffle = command->seed, .shuffles_threads = command->shuffles_threads,
-    .most_looks = MOST_LOOKS, .next = machine->programs,
+    // Races of different kinds show with many delays and with few.
+    .delay_bits = 3 + (int)(command->seed % 3) * 2, .most_looks = MOST_LOOKS, .next = machine->programs,
   };
   machine->programs = program;
   // Above all real numbers, so that the two can be told apart. Nodes have different ones.

@@ -215,6 +215,7 @@ int64_t transfer_on_socket(thread *self, const open_file *file, const transfer *
   if (transfer->flags & (MSG_OOB | MSG_FASTOPEN)) {
     return refuse(self, EOPNOTSUPP, "Sending or receiving with MSG_OOB or MSG_FASTOPEN");
   }
+  if (transfer->writes && socket->family != AF_NETLINK && begin_action(self, VT_AT_SEND, NULL, NULL)) return WAITS;
   bool wants_all =
     socket->type == SOCK_STREAM && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
   skip_bytes(transfer->data, *progress);

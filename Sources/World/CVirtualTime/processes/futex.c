@@ -8,7 +8,7 @@
 /// Whether a thread waits on the same word of shared memory, which may have another address there.
 static bool shares_futex(const thread *waiter, const process *process, pointer futex) {
   if (!waiter->is_futex_shared || (waiter->futex ^ futex) % PAGE_SIZE) return false;
-  shared_place one = find_shared_place(process, futex), other = find_shared_place(waiter->process, waiter->futex);
+  shared_place one = find_shared_place(process, futex, NULL), other = find_shared_place(waiter->process, waiter->futex, NULL);
   return one.device && !memcmp(&one, &other, sizeof one);
 }
 

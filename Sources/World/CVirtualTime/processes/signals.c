@@ -137,7 +137,7 @@ thread *prefer_first_thread(thread *next) {
   if (!next->process->has_new_signal) return next;
   next->process->has_new_signal = false;
   thread *first = find_thread(next->machine, next->process->shown_pid);
-  if (!first || first == next || first->waits >= SPAWN || !has_interrupting_signal(first)) return next;
+  if (!first || first == next || first->is_held || first->waits >= SPAWN || !has_interrupting_signal(first)) return next;
   if (first->waits != READY) {
     first->call.is_interrupted = true;
     make_ready(first);

@@ -11,6 +11,7 @@ process *add_process(vt_machine *machine, vt_program *program, pid_t pid, const 
   };
   if (new->pidfd < 0) vt_fail("pidfd_open");
   memcpy(new->limits, creator ? creator->limits : initial_limits, sizeof new->limits);
+  if (creator) append(&new->breakpoints, creator->breakpoints.bytes, creator->breakpoints.count);
   return machine->processes = new;
 }
 
@@ -49,6 +50,7 @@ static void remove_process(vt_machine *machine, process *old) {
   remove_timers(machine, old, false);
   remove_aio_contexts(machine, old);
   close(old->pidfd);
+  free(old->breakpoints.bytes);
   free(old);
   machine->changes++;
 }
@@ -74,6 +76,8 @@ void remove_thread(thread *old) {
   while (machine->threads[place] != old) place++;
   remove_bytes(&machine->thread_storage, place * sizeof old, sizeof old);
   machine->thread_count--;
+  if (machine->halted == old) machine->halted = NULL;
+  free(old->place_paths.bytes);
   free(old->logged_call);
   free(old);
 }

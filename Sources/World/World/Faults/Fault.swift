@@ -26,6 +26,8 @@ package protocol Fault: Hashable, Sendable {
   var instantName: String? { get }
   /// Whether the fault makes random choices besides that of its hosts.
   var makesChoices: Bool { get }
+  /// Where a repeating fault lets it begin in a real program. One of them is drawn; nil stands for no particular place.
+  var preferredPlaces: [FaultPlace.Event?] { get }
 
   /// The same fault with each selector replaced. It is nil if `other` returns nil for a selector that it needs.
   func mapSelectors(_ other: (Selector) -> Selector?) -> Self?
@@ -59,6 +61,7 @@ extension Fault {
   package static var showsSettings: Bool { false }
   package var instantName: String? { nil }
   package var makesChoices: Bool { false }
+  package var preferredPlaces: [FaultPlace.Event?] { [] }
   package func mapNamedHosts(_ other: (NodeID) -> NodeID?) -> Self? { self }
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {}
   package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {}
@@ -166,14 +169,19 @@ package struct ResolvedFault {
     }
   }
 
-  /// Variants of this action with one host removed: one variant for each host of each side that has several.
-  package var smaller: [FaultAction] {
+  /// The hosts that each selector names; none for a selector that is resolved when the fault begins.
+  package var sides: [[NodeID]] {
     var sides: [[NodeID]] = []
     _ = mapSelectors { selector in
       if case .hosts(let hosts) = selector { sides.append(hosts) } else { sides.append([]) }
       return selector
     }
-    return sides.enumerated().flatMap { side, hosts -> [FaultAction] in
+    return sides
+  }
+
+  /// Variants of this action with one host removed: one variant for each host of each side that has several.
+  package var smaller: [FaultAction] {
+    sides.enumerated().flatMap { side, hosts -> [FaultAction] in
       guard hosts.count > 1 else { return [] }
       return hosts.compactMap { host in
         var place = -1

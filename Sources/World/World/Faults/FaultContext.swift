@@ -23,7 +23,7 @@ package struct FaultContext: Sendable {
   package static let kinds: [any Fault.Type] = [
     Crash.self, Restart.self, Pause.self, Partition.self, LinkFault.self, DiskFault.self, Damage.self, Wipe.self,
     ClockFault.self, Slow.self, PowerLoss.self, RollingRestart.self, Reconfiguration.self, Load.self, Leak.self,
-    AddedLatency.self, WrongSensor.self,
+    AddedLatency.self, WrongSensor.self, HoldThread.self, CallError.self,
   ]
 }
 
@@ -46,11 +46,7 @@ extension Fault {
       if let field = fields.optional(key.name) { try key.read(field, &fault) }
     }
     if fault.scope != .both, !context.hosts.companions.isEmpty {
-      var named: [String] = []
-      _ = fault.mapSelectors { selector in
-        if case .hosts(let hosts) = selector { named += hosts.map(context.hosts.name(of:)) }
-        return selector
-      }
+      let named = FaultAction(fault).sides.joined().map(context.hosts.name(of:))
       if let name = named.first(where: context.hosts.companions.contains) {
         throw try fields.required(key).error(
           "this fault cannot act on '\(name)'; expected a host that runs the program")

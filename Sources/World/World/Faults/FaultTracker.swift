@@ -19,6 +19,11 @@ package struct HostState: Hashable, Sendable {
   package var leak: UInt64 = 0
   /// The usage of the processor and of the memory that the process reads, in millionths; nil for the true one.
   package var shownCPU, shownMemory: UInt64?
+  /// Of a real program: whether threads that a fault has stopped stay so, and the calls that fail.
+  package var holdsThreads = false
+  package var callErrors: [CallError] = []
+
+  package init() {}
 }
 
 /// A fault that acts at the moment, with its selectors resolved to hosts.
@@ -63,16 +68,25 @@ package struct ActiveFault: Hashable, Sendable {
     let fault: Int
     let branch: Int
     let choiceKey: PlannedFault.ChoiceKey
-    let action: FaultAction
-    let until: Instant
+    var action: FaultAction
+    var until: Instant
     /// A repeating fault must begin before this moment, or is dropped.
     let expires: Instant
+    var trigger: FaultRecord.Trigger?
+  }
+
+  /// A fault that waits for a place in a real program.
+  struct Armed: Sendable {
+    let fault: Waiting
+    let place: FaultPlace
+    let since: Instant
   }
 
   var records: [FaultRecord]
   var active: [ActiveFault] = []
   var waiting: [Waiting] = []
-  var nextNumber: UInt32 = 0
+  var armed: [Armed] = []
+  private var nextNumber: UInt32 = 0
   /// The last fault that was credited with an effect on a link; -1 for none. Used by the `EventTrace`.
   @usableFromInline var lastCredited: Int32 = -1
   /// How often each fault has begun, including attempts without a target.
@@ -80,6 +94,8 @@ package struct ActiveFault: Hashable, Sendable {
   @usableFromInline var unreadClocks: ContiguousArray<UnreadClock> = []
   /// By fault: the hosts on which it has damaged the disk, and those on which the disk budget has prevented damage.
   var disks: [(damaged: Set<NodeID>, spared: Set<NodeID>)]
+  /// The hosts of real programs whose files were damaged. Nothing shows whether they have repaired them.
+  var damagedHosts: Set<Int> = []
 
   init(_ planned: [PlannedFault]) {
     begun = Array(repeating: 0, count: planned.count)
@@ -90,9 +106,16 @@ package struct ActiveFault: Hashable, Sendable {
     }
   }
 
-  /// Whether an occurrence of this fault is active or waits for a target.
+  /// Returns the number of a new occurrence.
+  mutating func takeNumber() -> UInt32 {
+    nextNumber += 1
+    return nextNumber - 1
+  }
+
+  /// Whether an occurrence of this fault is active, or waits for a target or a place.
   func isBusy(_ fault: Int) -> Bool {
     active.contains { $0.index == fault } || waiting.contains { $0.fault == fault }
+      || armed.contains { $0.fault.fault == fault }
   }
 
   /// Drops waiting faults that have not found a target in time, and counts them.

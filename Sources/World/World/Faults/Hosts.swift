@@ -14,6 +14,8 @@ package struct ProgramTraits: Sendable {
   package let lengths: [Purpose]
   /// Whether the nodes use processor time and memory.
   package let usesResources: Bool
+  /// Whether the nodes are real processes.
+  package let isReal: Bool
 
   package struct Role: Hashable, Sendable {
     package let word: String
@@ -30,7 +32,7 @@ package struct ProgramTraits: Sendable {
 
   package init(
     name: String, roles: [Role] = [], otherRoles: [String] = [], messageKinds: [String] = [],
-    lengths: [Purpose] = [], usesResources: Bool = false
+    lengths: [Purpose] = [], usesResources: Bool = false, isReal: Bool = false
   ) {
     self.name = name
     self.roles = roles
@@ -38,6 +40,7 @@ package struct ProgramTraits: Sendable {
     self.messageKinds = messageKinds
     self.lengths = lengths
     self.usesResources = usesResources
+    self.isReal = isReal
   }
 }
 

@@ -63,8 +63,11 @@ import FaultlinePrimitives
   /// The name in reports, such as `partition leader→others at 10s`.
   package var name: String
   package var schedule: Schedule
+  /// If a fault that happens once has a place, it waits for it from its time on, and then lasts as long as it would have.
+  package var place: FaultPlace?
 
-  package init(id: UInt32, name: String, schedule: Schedule) {
+  package init(id: UInt32, name: String, schedule: Schedule, place: FaultPlace? = nil) {
+    self.place = place
     self.id = id
     self.name = name
     self.schedule = schedule

@@ -6,8 +6,12 @@ extension Simulation {
   mutating func scheduleFaults() {
     for (index, fault) in plan.faults.enumerated() {
       switch fault.schedule {
+      // Programs start at once, and their first events count too.
+      case .once(.zero, _, _) where fault.place != nil: beginFault(index, occurrence: 0)
       case .once(let at, _, _): queue.push(.faultBegins(Int32(index), occurrence: 0), at: at)
-      case .repeating(let nemesis): scheduleNext(of: index, nemesis, occurrence: 0, after: nemesis.from)
+      case .repeating(let nemesis):
+        scheduleNext(of: index, nemesis, occurrence: 0, after: nemesis.from)
+        armFollower(of: index, after: nil)
       }
     }
   }
@@ -46,15 +50,19 @@ extension Simulation {
     }
     // A fault that takes effect at one moment, such as a restart, may wait for a target for this long.
     if action.isInstant { until = now + .seconds(1) }
-    let number = faults.nextNumber
-    faults.nextNumber += 1
     let waiting = FaultTracker.Waiting(
-      number: number, fault: index, branch: branch,
+      number: faults.takeNumber(), fault: index, branch: branch,
       choiceKey: fault.choiceKey ?? PlannedFault.ChoiceKey(fault: fault.id, number: occurrence), action: action,
       until: until,
       expires: expires)
-    if !inject(waiting) { faults.waiting.append(waiting) }
-    queue.push(.faultEnds(number), at: until)
+    if let place = fault.place { return arm(waiting, at: place) }
+    if case .repeating(let nemesis) = fault.schedule, armAtRandom(waiting, of: nemesis) { return }
+    start(waiting)
+  }
+
+  mutating func start(_ fault: FaultTracker.Waiting) {
+    if !inject(fault) { faults.waiting.append(fault) }
+    queue.push(.faultEnds(fault.number), at: fault.until)
   }
 
   /// Draws a branch by weight, from those that this seed uses.
@@ -102,7 +110,7 @@ extension Simulation {
     faults.records[waiting.fault].occurrences.append(
       FaultRecord.Occurrence(
         from: now, until: isInstant ? now : nil, hosts: found.hosts, branch: waiting.branch, action: found.action,
-        due: isInstant ? nil : waiting.until, choiceKey: waiting.choiceKey))
+        due: isInstant ? nil : waiting.until, choiceKey: waiting.choiceKey, trigger: waiting.trigger))
     let fault = ActiveFault(
       number: waiting.number, index: waiting.fault,
       occurrence: faults.records[waiting.fault].occurrences.count - 1, choiceKey: waiting.choiceKey,
@@ -139,6 +147,7 @@ extension Simulation {
     advanceLeaks(of: faults.active[place])
     let ended = endFault(at: place)
     update(ended)
+    armFollower(of: ended.index, after: ended)
     if ended.causes(.clocksChanged) { faults.endClockChange(by: ended.index) }
   }
 
@@ -150,8 +159,9 @@ extension Simulation {
     return ended
   }
 
-  /// A phase of a fault with several phases is over.
+  /// A phase of a fault with several phases is over, or the time for which a fault waits for its place.
   @usableFromInline mutating func endPhase(of number: UInt32) {
+    release(number, reachedBy: nil)
     guard let fault = faults.active.first(where: { $0.number == number }) else { return }
     fault.action.fault.endPhase(of: fault, in: &self)
   }
@@ -216,7 +226,9 @@ extension Simulation {
   mutating func updateBehavior(of host: NodeID, _ state: HostState) {
     let index = host.index
     disks[index] = state.disk
-    plan.system?.setDisk(of: index, isFull: state.disk.isFull)
+    if plan.system?.update(index, to: state) == true, isUp(index) {
+      setTimer(TimerID(UInt8(StepLimits.timers - 1)), of: index, at: now)
+    }
     if state.service != processes[index].service { setServiceTime(index, state.service) }
     changeLoad(of: index, to: state.load)
     changeLeak(of: index, to: state.leak)
@@ -232,6 +244,8 @@ extension Simulation {
     let remains = crash(index, losesPower ? "lost power" : "crashed", keepsSectors: !losesPower)
     let number = Int32(fault.index)
     faults.credit(.processesCrashed, fault: number)
+    // The records of a real program only stand for its syncs.
+    guard !hasSystem else { return }
     faults.credit(.recordsLost, fault: number, count: UInt64(remains.lost))
     faults.credit(.recordsTorn, fault: number, count: UInt64(remains.torn))
     faults.credit(.recordsSurvived, fault: number, count: UInt64(remains.survived))

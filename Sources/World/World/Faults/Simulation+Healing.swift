@@ -27,6 +27,7 @@ extension Simulation {
   mutating func heal(_ core: ContiguousArray<Bool>) {
     self.core = core
     faults.dropWaiting { _ in true }
+    disarmAll()
     for place in faults.active.indices.reversed() { releaseCore(fromFaultAt: place) }
     // This must come after the loop above, when no active fault affects the hosts of the core any more.
     for index in processes.indices where core[index] {

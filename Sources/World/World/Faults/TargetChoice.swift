@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineStorage
 
 /// Finds the hosts that a selector matches now. Random choices depend on the fault, its occurrence and the role.
 package struct TargetChoice {
@@ -12,6 +13,7 @@ package struct TargetChoice {
   let choices: Choices
   let fault: UInt32
   let occurrence: UInt32
+  let hasRealPrograms: Bool
 
   package enum Role: UInt64 { case first, second, shape }
 
@@ -83,6 +85,13 @@ package struct TargetChoice {
       ?? linked(hosts(from, avoiding: second), second)
   }
 
+  /// What a loss of power leaves of the files of real programs; nil if the programs are simulated.
+  var survival: Survival? {
+    guard hasRealPrograms else { return nil }
+    let number = choices.choose(.survival, Entities(UInt64(fault)), UInt64(occurrence), below: 80_000)
+    return number % 8 < 3 ? .nothing : number % 8 == 3 ? .everything : .part(UInt32(number / 8))
+  }
+
   // MARK: Nodes
 
   private func has(_ tag: String, _ node: NodeID) -> Bool {
@@ -131,6 +140,6 @@ extension Simulation {
         + repeatElement((true, Status(tags: 0, epoch: 0)), count: hostCount - processes.count),
       nodes: plan.nodes, clients: processes.count - plan.nodes - plan.services, tags: plan.interface.tags,
       domains: plan.domains, choices: choices, fault: choiceKey.fault,
-      occurrence: choiceKey.number)
+      occurrence: choiceKey.number, hasRealPrograms: hasSystem)
   }
 }

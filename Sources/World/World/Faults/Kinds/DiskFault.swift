@@ -39,17 +39,29 @@ package struct Damage: HostFault {
   package var hosts: Selector
   /// On each host.
   package var records: Int
+  /// Of a real program: a pattern for the files that may be damaged, and how. nil stands for any.
+  package var path: String?
+  package var kind: Kind?
+
+  package enum Kind: String, CaseIterable, Sendable { case flip, zero, truncate, remove }
 
   package static func keys(_ context: FaultContext) -> [Key<Damage>] {
     let section = Section("The hosts, and the number of records that are damaged on each.", blank) {
       nodes("The hosts whose records are damaged.", context)
       Key("records", \.records, .integer(1...1_000_000), "The number of records that are damaged on each host.")
+      Key("path", \.path, .text, "For real programs: a pattern for the paths or names of the files: `*.wal`.")
+      Key(
+        "how", \.kind, .word,
+        "For real programs: `flip` a bit, `zero` a sector, `truncate` the file, or `remove` it."
+      ).otherwise("`flip`")
+    } check: { _, fields throws(ScenarioError) in
+      if let field = fields.optional("path") ?? fields.optional("how") { try context.requireRealPrograms(field) }
     }
     let selector = Format<Selector>.selector(context)
     let format = Format<Damage>(
       read: { field throws(ScenarioError) in
         // A selector can be a map too, such as {zone: east}.
-        if case .map = field.value.content, field.inner("nodes") != nil || field.inner("records") != nil {
+        if section.names.contains(where: { field.inner($0) != nil }) {
           return try section.read(field)
         }
         return Damage(hosts: try selector.read(field), records: 1)
@@ -58,8 +70,8 @@ package struct Damage: HostFault {
     return [
       Key(
         key, \.self, format,
-        "Durable records are damaged at once: one on each host, or with `{nodes: n2, records: 20}` several. A process finds the damage when it starts and reads the record."
-      )
+        "Durable records are damaged at once: one on each host, or with `{nodes: n2, records: 20}` several. A process finds the damage when it starts and reads the record. For real programs, each record is a place in a file."
+      ).listing(section)
     ]
   }
 
@@ -69,7 +81,10 @@ package struct Damage: HostFault {
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     for host in fault.hosts {
-      let damaged = simulation.damage(host.index, count: records, by: fault.index, fault.choiceKey)
+      let damaged =
+        simulation.hasSystem
+        ? simulation.damageFiles(of: host.index, self, by: fault)
+        : simulation.damage(host.index, count: records, by: fault.index, fault.choiceKey)
       simulation.faults.credit(.recordsDamaged, fault: Int32(fault.index), count: UInt64(damaged))
     }
   }

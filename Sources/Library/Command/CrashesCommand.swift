@@ -1,0 +1,267 @@
+import ArgumentParser
+import Faultline
+import FaultlineExperiments
+import FaultlineLanguage
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSearch
+import FaultlineSystem
+import FaultlineWorld
+import Foundation
+
+/// `faultline crashes`: crashes real programs at each point at which their disk changes.
+struct CrashesCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "crashes", abstract: "Crash real programs at every point at which their disk changes.",
+    discussion: """
+      Runs the scenario once to list its crash points, and then once for each state of the files that a crash or a \
+      loss of power can leave there. Prints the failures by cause, each with its shortest scenario. The same command \
+      goes on after Ctrl-C, and sums up all parts whose files are in the folder. Exit codes: 0 all trials passed · \
+      1 a violation · 2 inconclusive · 65 bad input · 130 interrupted.
+      """)
+
+  @Argument(help: "A scenario file with real programs.", completion: .file(extensions: ["yaml", "yml"]))
+  var path: String
+
+  @Option(help: "Run this seed instead of the scenario's own.")
+  var seed: UInt64?
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: "Number of random states at each point, besides those with nothing and with everything.")
+  var states = 2
+
+  @Option(help: ArgumentHelp("Crash only this node; may be repeated.", valueName: "name"))
+  var node: [String] = []
+
+  @Option(help: ArgumentHelp("Leave out the points before this time.", valueName: "time"))
+  var from: VirtualTime?
+
+  @Option(
+    help: ArgumentHelp(
+      "Leave out the points from this time on. The default leaves the last quarter of the run for recovery.",
+      valueName: "time"))
+  var until: VirtualTime?
+
+  @Option(help: ArgumentHelp("How long the node stays down.", valueName: "time"))
+  var down = VirtualTime(time: .milliseconds(10))
+
+  @Option(help: ArgumentHelp("Run only this part of the trials, such as 3/16.", valueName: "i/n"))
+  var shard: ShardName?
+
+  @Option(help: ArgumentHelp("The default is results/crashes/<name>.", valueName: "folder"))
+  var out: String?
+
+  @Option(help: ArgumentHelp("Maximum real time for making each scenario shorter.", valueName: "time"))
+  var shrink = VirtualTime(time: .seconds(10))
+
+  @OptionGroup var jobs: Jobs
+
+  @Flag(help: "Only count the points and the states.")
+  var count = false
+
+  @Flag(help: "Repeat the trials that have a result in the folder.")
+  var again = false
+
+  func validate() throws {
+    guard (0...1_000).contains(states) else { throw ValidationError("--states is a number from 0 to 1000") }
+  }
+
+  func run() async throws {
+    let shard = try shard?.shard() ?? .whole
+    let plain = try Run(at: path, seed: seed, settings: settings.texts)
+    let isMeant = try selection(in: plain.scenario)
+    Interruption.listen()
+    var telemetry = TelemetryPlan.off
+    telemetry.crashStates = states
+    guard let first = Self.perform(Run(plain.scenario, seed: plain.seed, telemetry: telemetry)) else {
+      throw ExitCode.interrupted
+    }
+    guard first.verdict == .pass, first.notRepeatable == nil else {
+      throw CommandError(
+        ExitCode(min(first.verdict, .inconclusive).exitCode), "Without a crash, \(first.summary().headline)")
+    }
+    let all = CrashTrials(of: first, downtime: down.time, where: isMeant)
+    let points = HumanFormat.count(UInt64(all.points), "crash point")
+    try Terminal.print(
+      "\(first.scenario.name), seed \(first.seed): \(points), at which the rules of "
+        + "\(first.scenario.fileSystem.rawValue) give \(HumanFormat.count(UInt64(all.trials.count), "different state")).\n"
+    )
+    guard all.points > 0 else {
+      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in that time")
+    }
+    if count { return }
+    let folder = out ?? "results/crashes/\(first.scenario.name)"
+    let log = try TrialLog(in: folder, shard, identity: identity(of: first), isFresh: again)
+    let own = all.trials.enumerated().filter { $0.offset % shard.count == shard.number - 1 }.map(\.element)
+    let open = own.filter { log.rows[$0.name] == nil }
+    if open.count < own.count {
+      Terminal.tell("\(own.count - open.count) trials have a result in \(folder); --again repeats them.\n")
+    }
+    try await perform(open, log)
+    try report(all.trials, log, in: folder)
+  }
+
+  private func selection(in scenario: Scenario) throws -> (CrashPoint) -> Bool {
+    guard let processes = scenario.cluster.program.processes, !processes.isRealTime else {
+      throw CommandError(.badInput, "\(path): only real programs on virtual time have crash points")
+    }
+    let names = scenario.cluster.nodes
+    if let unknown = node.first(where: { !names.contains($0) }) {
+      throw CommandError(.badInput, "--node: found \(quoted(unknown)); expected \(alternatives(names))")
+    }
+    guard down.time < scenario.duration else {
+      throw CommandError(.badInput, "--down: found \(Units.text(down.time)); expected less than the run's duration")
+    }
+    let end =
+      until.map { .zero + $0.time } ?? min(scenario.healAt, .zero + (scenario.duration - scenario.duration / 4))
+    return { point in
+      point.at - .zero >= from?.time ?? .zero && point.at < end
+        && (node.isEmpty || node.contains(names[point.place.nodes[0].index]))
+    }
+  }
+
+  /// Changes with the scenario and the programs, also if only their recovery has changed, which the run does not show.
+  private func identity(of run: RunResult) -> String {
+    var digest = run.digest
+    digest.fold(UInt64(down.time.count))
+    digest.fold(
+      bytes: Array(
+        ScenarioWriter.brief(run.scenario, in: URL(fileURLWithPath: path).deletingLastPathComponent().path).utf8))
+    for file in run.startedFiles?.sorted() ?? [] {
+      (try? Data(contentsOf: URL(fileURLWithPath: file), options: .alwaysMapped))?.withUnsafeBytes {
+        digest.fold(bytes: $0)
+      }
+    }
+    return "\(digest)"
+  }
+
+  /// Returns nil after Ctrl-C.
+  private static func perform(_ run: Run) -> RunResult? {
+    let result = try? run.perform { _ in !Interruption.isRequested }
+    return Interruption.isRequested ? nil : result
+  }
+
+  private func perform(_ trials: [CrashTrials.Trial], _ log: TrialLog) async throws {
+    let progress = ProgressDisplay(isOn: true, runs: UInt64(trials.count), logs: true)
+    defer { progress.clear() }
+    let identity = log.identity
+    try await inOrder(count: trials.count, jobs: jobs.count) { number in
+      Self.perform(Run(trials[number].scenario, telemetry: .off)).map { result in
+        TrialLog.Row(
+          identity: identity, trial: trials[number].name, verdict: result.trialVerdict,
+          fingerprint: result.fingerprint?.description, cause: result.cause, sentence: result.sentence)
+      }
+    } take: { _, row in
+      guard let row else { throw ExitCode.interrupted }
+      try log.append(row)
+      progress.finishRun(row.verdict)
+    }
+  }
+
+  private func report(_ trials: [CrashTrials.Trial], _ log: TrialLog, in folder: String) throws {
+    let done = trials.compactMap { trial in log.rows[trial.name].map { (trial: trial, row: $0) } }
+    let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
+    let rest = done.count < trials.count ? "; the other parts have \(trials.count - done.count) more" : ""
+    try Terminal.print(
+      "Of \(HumanFormat.count(UInt64(done.count), "trial")), \(verdicts.inWords.map(\.words).joined(separator: ", "))\(rest).\n"
+    )
+    // If a failure also happens where nothing is lost, the losses are not its cause.
+    let causes = Set(done.map(\.row.cause))
+    let groups = Dictionary(grouping: done.filter { $0.row.verdict != .pass }) {
+      causes.contains($0.row.fingerprint) ? $0.row.fingerprint : $0.row.cause
+    }
+    let firsts = groups.keys.compactMap { cause in
+      done.firstIndex { $0.row.verdict != .pass && $0.row.cause == cause }
+    }
+    var number = 0
+    for (trial, row) in firsts.sorted().map({ done[$0] }) {
+      let same = groups[row.cause]?.count ?? 0
+      if row.cause != nil { number += 1 }
+      let (scenario, sentence) = row.cause == nil ? (trial.scenario, row.sentence) : try shortest(trial, row)
+      let file = "\(folder)/\(row.cause == nil ? "inconclusive" : "cause-\(number)").yaml"
+      let text = ScenarioWriter.brief(scenario, comments: [sentence.replacing("\u{A0}", with: " ")], in: folder)
+      try OutputFile.write(text.utf8, to: file, what: "scenario")
+      try Terminal.print(
+        "\n\(HumanFormat.count(UInt64(same), "trial")), such as at \(HumanFormat.moment(trial.at.nanoseconds)): \(trial.name)\n"
+          + "  The run \(sentence).\n  \(Invocation.command(["run", file]))\n")
+    }
+    if let worst = verdicts.keys.min(), worst != .pass { throw ExitCode(worst.exitCode) }
+  }
+
+  private func shortest(_ trial: CrashTrials.Trial, _ row: TrialLog.Row) throws -> (Scenario, sentence: String) {
+    let end = ContinuousClock.now + .nanoseconds(shrink.time.count)
+    var shrinker = Shrinker(
+      trial.scenario, seed: trial.scenario.seed, jobs: jobs.count, goesOn: { ContinuousClock.now < end },
+      isInterrupted: { Interruption.isRequested }, tell: { _ in })
+    shrinker?.shrink()
+    if Interruption.isRequested { throw ExitCode.interrupted }
+    guard let shrinker else {
+      return (trial.scenario, "\(row.sentence), but it has not failed when it was repeated")
+    }
+    return (shrinker.scenario, shrinker.best.sentence)
+  }
+}
+
+extension RunResult {
+  /// The outcome with what was lost. The sentence about a missed expectation has that already.
+  fileprivate var sentence: String {
+    summary().sentence + (violations.isEmpty ? "" : losses.map { " (\($0))" } ?? "")
+  }
+}
+
+/// The results of trials in a folder: a file of JSON lines for each part.
+private final class TrialLog {
+  struct Row: Codable {
+    /// Rows with another one are about another scenario or program.
+    let identity: String
+    let trial: String
+    let verdict: Verdict
+    let fingerprint, cause: String?
+    let sentence: String
+  }
+
+  private(set) var rows: [String: Row] = [:]
+  let identity: String
+  private let path: String
+
+  /// - Parameter isFresh: whether the earlier results of this part are dropped.
+  init(in folder: String, _ shard: Shard, identity: String, isFresh: Bool) throws {
+    self.identity = identity
+    path = "\(folder)/trials-\(shard.number)-of-\(shard.count).jsonl"
+    try OutputFile.prepare(path)
+    // This also drops a last line that is cut short.
+    try OutputFile.write((isFresh ? [] : read(path)).flatMap(Self.line), to: path)
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    for name in names.sorted()
+    where name.hasPrefix("trials-") && (!isFresh || name.hasSuffix("-of-\(shard.count).jsonl")) {
+      for row in read("\(folder)/\(name)") { rows[row.trial] = row }
+    }
+  }
+
+  private func read(_ path: String) -> [Row] {
+    let lines = FileManager.default.contents(atPath: path)?.split(separator: UInt8(ascii: "\n")) ?? []
+    return lines.compactMap { try? JSONDecoder().decode(Row.self, from: $0) }.filter { $0.identity == identity }
+  }
+
+  private static func line(_ row: Row) throws -> Data {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    return try encoder.encode(row) + [UInt8(ascii: "\n")]
+  }
+
+  func append(_ row: Row) throws {
+    rows[row.trial] = row
+    do {
+      let file = try FileHandle(forWritingTo: URL(fileURLWithPath: path))
+      try file.seekToEnd()
+      try file.write(contentsOf: Self.line(row))
+      try file.close()
+    } catch {
+      throw CommandError(.inputOutput, "\(path): cannot write the result of a trial")
+    }
+  }
+}

@@ -1,0 +1,370 @@
+import FaultlinePrimitives
+
+/// What a file system promises about changes that no sync covers. docs/crashes.md has each rule with its source.
+@usableFromInline package enum FileSystemRules: String, Sendable, CaseIterable {
+  case ext4, xfs, posix
+
+  /// Whether changes of names and sizes reach the disk in their order, and appended data does so before its size.
+  var hasJournal: Bool { self != .posix }
+  /// After how long a change of a name is durable by itself; nil if it never is.
+  var commitTime: Nanoseconds? { self == .ext4 ? .seconds(5) : self == .xfs ? .seconds(30) : nil }
+  /// The same for data.
+  var writeBackTime: Nanoseconds? { hasJournal ? .seconds(30) : nil }
+}
+
+/// The files of a real program: what is durable, and the changes since. It is a value without input and output of its own.
+///
+/// The owner sets `clock`, and passes on each change and each sync. `crash` then gives a state that a loss of power can leave.
+package struct FileSystem: Sendable {
+  /// A file or a folder, whatever its names are. The root is 0.
+  package typealias Node = Int
+
+  /// A name in a folder.
+  package struct Entry: Hashable, Sendable {
+    package let folder: Node
+    package let name: [UInt8]
+
+    package init(_ name: [UInt8], in folder: Node) {
+      self.folder = folder
+      self.name = name
+    }
+  }
+
+  package struct File: Sendable {
+    /// The kind and the permissions, as in `st_mode`.
+    package var mode: UInt32
+    /// For a symbolic link, this is its target.
+    package internal(set) var durable: SparseBytes
+    package internal(set) var size: Int
+    /// Its last name, for messages.
+    var entry: Entry?
+    var writes: ArraySlice<Write> = []
+    /// The pages that a failed sync has marked as clean. Programs read them, but they are not on the disk.
+    var unwritten: [Int: ArraySlice<UInt8>] = [:]
+    /// The numbers of its names, as programs see them and on the disk.
+    var links = 0, durableLinks = 0
+    /// The number of journal records that give it a name.
+    var pendingLinks = 0
+    /// The number of the last journal record that is about it, or about one of its entries.
+    var lastRecord: UInt64 = 0
+    var syncedAt: Instant?
+
+    var isFolder: Bool { mode & 0o170_000 == 0o040_000 }
+  }
+
+  /// A change of names, or of a size, that is not durable. It survives a loss of power as a whole, or not at all.
+  struct Record: Sendable {
+    let number: UInt64
+    let at: Instant
+    /// The entries that it sets, or removes.
+    var entries: [(entry: Entry, node: Node?)] = []
+    /// The files and folders that it takes a name from.
+    var unlinked: [Node] = []
+    /// The files whose earlier writes reach the disk before it does.
+    var flushed: [Node] = []
+    /// `the rename of a.tmp to a`; empty for a change of a size.
+    var words = ""
+  }
+
+  /// Everything becomes durable if more bytes than this wait, as it may when the page cache is full.
+  private static let mostPendingBytes = 256 << 20
+
+  package let rules: FileSystemRules
+  package var clock = Instant.zero
+  /// A file is forgotten once no state has a name for it.
+  package internal(set) var files: [Node: File] = [0: File(mode: 0o040_755, durable: SparseBytes(), size: 0)]
+  /// As programs see them.
+  package private(set) var names: [Entry: Node] = [:]
+  var durableNames: [Entry: Node] = [:]
+  var journal: [Record] = []
+  /// The files that have writes.
+  var dirty: Set<Node> = []
+  /// The files that were truncated to nothing, and have not been written back since.
+  private var rewritten: Set<Node> = []
+  /// The number of the last change.
+  package private(set) var changes: UInt64 = 0
+  private var nodes = 1
+  private var hasFailed = false
+  private var pendingBytes = 0
+  private var nextWriteBack = Instant.zero
+  /// The sum of a hash of each change that has become durable; nil if `CrashState.identity` is not needed.
+  var identity: UInt64?
+
+  package init(_ rules: FileSystemRules, identifiesStates: Bool = false) {
+    self.rules = rules
+    identity = identifiesStates ? 0 : nil
+  }
+
+  /// Whether a loss of power would lose nothing.
+  package var isClean: Bool { journal.isEmpty && dirty.isEmpty && !hasUnwrittenPages }
+  /// Whether programs read something that a failed sync has kept from the disk.
+  package var hasUnwrittenPages: Bool { hasFailed && files.values.contains { !$0.unwritten.isEmpty } }
+
+  /// The path from the root, without a slash at its beginning.
+  package func path(of node: Node) -> String { files[node]?.entry.map(path) ?? "" }
+
+  func path(of entry: Entry) -> String {
+    var parts = [entry.name]
+    // The last names of folders can form a cycle.
+    var folder = files[entry.folder]?.entry
+    while let outer = folder, parts.count < 100 {
+      parts.append(outer.name)
+      folder = files[outer.folder]?.entry
+    }
+    return parts.reversed().map { String(decoding: $0, as: UTF8.self) }.joined(separator: "/")
+  }
+
+  // MARK: Names
+
+  /// Adds a file that has no name yet, and whose content is durable.
+  package mutating func add(mode: UInt32, content: SparseBytes = SparseBytes()) -> Node {
+    files[nodes] = File(mode: mode, durable: content, size: content.size)
+    nodes += 1
+    return nodes - 1
+  }
+
+  package mutating func change(_ node: Node, mode: UInt32) { files[node]?.mode = mode }
+
+  /// - Parameter isDurable: whether the name is on the disk already.
+  package mutating func link(_ node: Node, as entry: Entry, isDurable: Bool = false) {
+    record([(entry, node)], isDurable ? "" : "the creation of \(path(of: entry))")
+    if isDurable { commit(recordsAt: [journal.count - 1]) }
+  }
+
+  package mutating func unlink(_ entry: Entry) {
+    if names[entry] != nil { record([(entry, nil)], "the removal of \(path(of: entry))") }
+  }
+
+  package mutating func rename(_ old: Entry, to new: Entry, exchanges: Bool = false) {
+    guard let node = names[old] else { return unlink(new) }
+    guard node != names[new] else { return }
+    let flushes = rules == .ext4 && names[new] != nil
+    record(
+      [(old, exchanges ? names[new] : nil), (new, node)], "the rename of \(path(of: old)) to \(path(of: new))",
+      flushing: flushes ? [node] : [])
+  }
+
+  private mutating func record(_ entries: [(Entry, Node?)], _ words: String, flushing flushed: [Node] = []) {
+    writeBack()
+    changes += 1
+    var record = Record(
+      number: changes, at: clock, entries: entries, flushed: flushed + rewritten.sorted(), words: words)
+    for (entry, node) in entries {
+      if let old = exchange(&names[entry], with: node) {
+        record.unlinked.append(old)
+        files[old]?.links -= 1
+      }
+      if let node {
+        files[node]?.links += 1
+        files[node]?.pendingLinks += 1
+        files[node]?.entry = entry
+      }
+    }
+    for node in flushed + record.unlinked + entries.flatMap({ [$0.0.folder, $0.1 ?? $0.0.folder] }) {
+      files[node]?.lastRecord = changes
+    }
+    journal.append(record)
+  }
+
+  // MARK: Content
+
+  package mutating func write(_ bytes: [UInt8], at offset: Int, to node: Node) {
+    writeBack()
+    guard let size = files[node]?.size, !bytes.isEmpty else { return }
+    // The kernel writes whole pages, so a new write brings back the rest of a page that a failed sync has left out.
+    for part in SparseBytes.parts(of: offset..<offset + bytes.count, unit: SparseBytes.pageSize) {
+      let page = part.lowerBound / SparseBytes.pageSize
+      guard let old = files[node]?.unwritten.removeValue(forKey: page) else { continue }
+      add(old, at: page * SparseBytes.pageSize, to: node, size: size)
+    }
+    add(bytes[...], at: offset, to: node, size: max(size, offset + bytes.count))
+  }
+
+  package mutating func resize(_ node: Node, to size: Int) {
+    guard let before = files[node]?.size, before != size else { return }
+    for (page, bytes) in files[node]?.unwritten ?? [:] {
+      let rest = bytes.prefix(max(0, size - page * SparseBytes.pageSize))
+      files[node]?.unwritten[page] = rest.isEmpty ? nil : rest
+    }
+    writeBack()
+    add([], at: 0, to: node, size: size, isResize: true)
+    if rules.hasJournal { record([], "", flushing: [node]) }
+    // ext4 writes such a file back when it is closed. This model takes it to be closed before the next record.
+    if rules == .ext4, size == 0 { rewritten.insert(node) }
+  }
+
+  private mutating func add(
+    _ bytes: ArraySlice<UInt8>, at offset: Int, to node: Node, size: Int, isResize: Bool = false
+  ) {
+    changes += 1
+    let write = Write(
+      number: changes, at: clock, offset: offset, bytes: bytes, sizeBefore: files[node]?.size ?? 0, size: size,
+      isResize: isResize)
+    files[node]?.writes.append(write)
+    files[node]?.size = size
+    dirty.insert(node)
+    pendingBytes += bytes.count
+  }
+
+  /// The content as programs read it.
+  package func content(of node: Node) -> SparseBytes {
+    guard let file = files[node] else { return SparseBytes() }
+    var content = file.durable
+    for write in file.writes { content.apply(write) }
+    for (page, bytes) in file.unwritten { content.write(bytes, at: page * SparseBytes.pageSize) }
+    return content
+  }
+
+  /// Takes the pages in which the content differs from that of the file as writes. A mapped file changes in this way.
+  package mutating func update(_ node: Node, to content: SparseBytes) {
+    resize(node, to: content.size)
+    for page in content.pages(differingFrom: self.content(of: node)) {
+      write(Array(content.page(page)), at: page * SparseBytes.pageSize, to: node)
+    }
+  }
+
+  package mutating func zero(_ range: Range<Int>, of node: Node) {
+    let content = content(of: node)
+    for page in content.pages.keys.sorted() {
+      let part = range.clamped(
+        to: page * SparseBytes.pageSize..<page * SparseBytes.pageSize + content.page(page).count)
+      write(Array(SparseBytes.zeros.prefix(part.count)), at: part.lowerBound, to: node)
+    }
+  }
+
+  // MARK: Becoming durable
+
+  /// A sync has succeeded.
+  ///
+  /// - Parameters:
+  ///   - node: nil stands for all files.
+  ///   - number: `changes` when the sync began.
+  package mutating func sync(_ node: Node?, upTo number: UInt64) {
+    guard let node else {
+      commit(upTo: number)
+      for node in dirty { flush(node, upTo: number) }
+      return
+    }
+    guard let file = files[node] else { return }
+    if rules.hasJournal {
+      // The sync commits the journal as far as the last record about the file. It often commits more, but does not promise to.
+      commit(upTo: min(number, file.lastRecord))
+    } else {
+      let own = journal.indices.filter { place in
+        journal[place].number <= number && journal[place].entries.contains { $0.entry.folder == node }
+      }
+      commit(recordsAt: withPrerequisites(own))
+    }
+    flush(node, upTo: number)
+    files[node]?.syncedAt = clock
+  }
+
+  /// A sync has failed. Linux marks its pages as clean, so that no later sync writes them (Rebello et al., "Can Applications
+  /// Recover from fsync Failures?", 2020, section 3.3). Sizes and names are not affected.
+  package mutating func failSync(_ node: Node?, upTo number: UInt64) {
+    hasFailed = true
+    for node in node.map({ [$0] }) ?? dirty.sorted() {
+      guard let writes = files[node]?.writes else { continue }
+      let later = writes.drop { $0.number <= number }
+      // A page that was written again during the sync is dirty again.
+      let kept = Set(later.flatMap(\.pages))
+      let content = content(of: node)
+      var rest: [Write] = []
+      for write in writes[..<later.startIndex] {
+        for page in write.pages where !kept.contains(page) { files[node]?.unwritten[page] = content.page(page) }
+        pendingBytes -= write.bytes.count
+        let parts = write.parts(unit: SparseBytes.pageSize).filter {
+          kept.contains($0.offset / SparseBytes.pageSize)
+        }
+        rest += parts.isEmpty ? [write.part(0..<0)] : parts
+      }
+      pendingBytes += rest.reduce(0) { $0 + $1.bytes.count }
+      files[node]?.writes = (rest + later)[...]
+    }
+  }
+
+  /// Makes the changes durable that are old enough.
+  mutating func writeBack() {
+    if pendingBytes > Self.mostPendingBytes { sync(nil, upTo: changes) }
+    guard clock >= nextWriteBack, let commitTime = rules.commitTime, let writeBackTime = rules.writeBackTime else {
+      return
+    }
+    nextWriteBack = clock + .milliseconds(100)
+    if let last = journal.last(where: { $0.at + commitTime <= clock }) { commit(upTo: last.number) }
+    for node in dirty {
+      let old = files[node]?.writes.prefix { $0.at + writeBackTime <= clock }
+      if let last = old?.last { flush(node, upTo: last.number) }
+    }
+  }
+
+  private mutating func flush(_ node: Node, upTo number: UInt64) {
+    guard var file = files.removeValue(forKey: node) else { return }
+    while let write = file.writes.first, write.number <= number {
+      file.durable.apply(write)
+      identity? &+= write.identity(in: node)
+      pendingBytes -= file.writes.removeFirst().bytes.count
+    }
+    if file.writes.isEmpty {
+      file.writes = []
+      dirty.remove(node)
+      rewritten.remove(node)
+    }
+    files[node] = file
+  }
+
+  private mutating func commit(upTo number: UInt64) {
+    commit(recordsAt: Array(journal.indices.prefix { journal[$0].number <= number }))
+  }
+
+  /// - Parameter places: ascending.
+  private mutating func commit(recordsAt places: [Int]) {
+    for record in places.map({ journal[$0] }) {
+      for node in record.flushed { flush(node, upTo: record.number) }
+      identity? &+= record.identity
+      for (entry, node) in record.entries {
+        if let old = exchange(&durableNames[entry], with: node) { files[old]?.durableLinks -= 1 }
+        guard let node else { continue }
+        files[node]?.durableLinks += 1
+        files[node]?.pendingLinks -= 1
+      }
+      for node in record.unlinked {
+        guard let file = files[node], file.links == 0, file.durableLinks == 0, file.pendingLinks == 0,
+          file.lastRecord <= record.number
+        else {
+          continue
+        }
+        pendingBytes -= file.writes.reduce(0) { $0 + $1.bytes.count }
+        files[node] = nil
+        dirty.remove(node)
+        rewritten.remove(node)
+      }
+    }
+    journal.removeSubranges(RangeSet(places.map { $0..<$0 + 1 }))
+  }
+
+  /// Adds the earlier records without which these make no sense, even if the file system keeps no order: those about the same
+  /// entries, those about the entries of a folder that is removed, the creation of a folder into which a file is moved, and the earlier moves of folders, without which folders could form a cycle.
+  func withPrerequisites(_ places: [Int]) -> [Int] {
+    var chosen = Set(places)
+    var (entries, emptied, targets) = (Set<Entry>(), Set<Node>(), Set<Node>())
+    var needsMoves = false
+    for place in journal.indices.prefix((places.max() ?? -1) + 1).reversed() {
+      let record = journal[place]
+      let folders = Set(record.entries.map(\.entry.folder))
+      let movesFolder =
+        folders.count > 1 && record.entries.contains { $0.node.flatMap { files[$0] }?.isFolder ?? false }
+      let isNeeded = record.entries.contains { entry, node in
+        entries.contains(entry) || emptied.contains(entry.folder) || node.map(targets.contains) ?? false
+      }
+      guard isNeeded || needsMoves && movesFolder || chosen.contains(place) else { continue }
+      if movesFolder { needsMoves = true }
+      chosen.insert(place)
+      entries.formUnion(record.entries.map(\.entry))
+      emptied.formUnion(record.unlinked.filter { old in !record.entries.contains { $0.node == old } })
+      if folders.count > 1 || record.entries.contains(where: { $0.node.map(targets.contains) ?? false }) {
+        targets.formUnion(folders)
+      }
+    }
+    return chosen.sorted()
+  }
+}

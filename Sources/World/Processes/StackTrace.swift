@@ -1,0 +1,117 @@
+import CFaultlineVirtualTime
+import Foundation
+
+/// The functions that a halted thread is in.
+enum StackTrace {
+  private static let mostFrames = 12
+
+  /// The innermost comes first. Frames without a name are left out.
+  static func functions(of place: vt_place) -> [String] {
+    let memory = open("/proc/\(place.tid)/mem", O_RDONLY | O_CLOEXEC)
+    defer { close(memory) }
+    func word(_ address: UInt64) -> UInt64 {
+      var word: UInt64 = 0
+      return pread(memory, &word, 8, Int(truncatingIfNeeded: address)) == 8 ? word : 0
+    }
+    let mappings = mappings(of: place.tid)
+    var (instruction, stack, frame) = (place.instruction, place.stack, place.frame)
+    var names: [String] = []
+    for depth in 0..<4 * mostFrames where names.count < mostFrames {
+      // A return address can be the first one after its function.
+      let inner = instruction &- (depth == 0 ? 0 : 1)
+      guard let mapping = mappings.first(where: { $0.addresses.contains(inner) }),
+        let file = Executable.at(mapping.path),
+        let address = file.address(of: inner - mapping.addresses.lowerBound &+ mapping.offset)
+      else { break }
+      names += file.function(at: address).map { [$0] } ?? []
+      // Go has no rules, but frame pointers in all functions that call others.
+      let rule =
+        file.frameRule(at: address)
+        ?? (depth == 0 ? FrameRule() : FrameRule(isFromFrame: true, offset: 16, saved: -16))
+      stack = (rule.isFromFrame ? frame : stack) &+ UInt64(bitPattern: rule.offset)
+      if let saved = rule.saved { frame = word(stack &+ UInt64(bitPattern: saved)) }
+      instruction = word(stack &- 8)
+    }
+    return names
+  }
+
+  private static func mappings(of thread: Int32) -> [(addresses: Range<UInt64>, offset: UInt64, path: String)] {
+    let text = (try? FileHandle(forReadingAtPath: "/proc/\(thread)/maps")?.readToEnd()) ?? Data()
+    return String(decoding: text, as: UTF8.self).split(separator: "\n").compactMap { line in
+      let fields = line.split(separator: " ", maxSplits: 5)
+      guard fields.count == 6, fields[1].contains("x"), let offset = UInt64(fields[2], radix: 16) else {
+        return nil
+      }
+      let ends = fields[0].split(separator: "-").compactMap { UInt64($0, radix: 16) }
+      return (ends[0]..<ends[1], offset, "/proc/\(thread)/root" + fields[5].drop { $0 == " " })
+    }
+  }
+}
+
+/// How the caller's stack pointer follows from the registers. By default, that is the rule at the start of a function.
+private struct FrameRule {
+  /// Whether `offset` is added to `rbp`, and not to `rsp`.
+  var isFromFrame = false
+  var offset: Int64 = 8
+  /// Where the caller's `rbp` is, from its stack pointer; nil if the register still has it.
+  var saved: Int64?
+}
+
+/// Reads `.eh_frame` as compilers for x86-64 write it (DWARF 4, section 6.4; Linux Standard Base, "Exception Frames").
+extension Executable {
+  fileprivate func frameRule(at address: UInt64) -> FrameRule? {
+    guard let section = frames else { return nil }
+    var position: UInt64 = 0
+    while position < section.size, case let entry = section.offset &+ position, bytes[entry, 4] > 0 {
+      // The start of the function is counted from the field that has it.
+      let start =
+        section.address &+ position &+ 8
+        &+ UInt64(truncatingIfNeeded: Int32(truncatingIfNeeded: bytes[entry &+ 8, 4]))
+      let isDescription = bytes[entry &+ 4, 4] != 0
+      if isDescription, address &- start < bytes[entry &+ 12, 4] { return rule(of: entry, after: address &- start) }
+      position += 4 + bytes[entry, 4]
+    }
+    return nil
+  }
+
+  /// Follows the instructions of a frame description entry up to this distance from the start of its function.
+  private func rule(of entry: UInt64, after distance: UInt64) -> FrameRule {
+    var (cursor, location) = (entry &+ 16, UInt64(0))
+    func take(_ size: UInt64) -> UInt64 {
+      cursor &+= size
+      return bytes[cursor &- size, size]
+    }
+    @discardableResult func number() -> Int64 {
+      var (value, shift, byte) = (Int64(0), 0, UInt64(0x80))
+      while byte & 0x80 != 0, shift < 56 {
+        byte = take(1)
+        value |= Int64(byte & 0x7F) << shift
+        shift += 7
+      }
+      return value
+    }
+    func skipBlock() { cursor = UInt64(number()) &+ cursor }
+    skipBlock()
+    var (rule, remembered) = (FrameRule(), [FrameRule]())
+    while cursor < entry &+ 4 &+ min(bytes[entry, 4], 1 << 20), location <= distance {
+      switch take(1) {
+      case let code where code >> 6 == 1: location += code & 63
+      case 0x86: rule.saved = number() &* -8
+      case 0xC6: rule.saved = nil
+      case let code where code >> 6 == 2: number()
+      case let code where (2...4).contains(code): location += take(1 << (code - 2))
+      case 0x0A: remembered.append(rule)
+      case 0x0B: rule = remembered.popLast() ?? rule
+      case 0x0C: (rule.isFromFrame, rule.offset) = (number() == 6, number())
+      case 0x0D: rule.isFromFrame = number() == 6
+      case 0x0E: rule.offset = number()
+      case 0x06...0x08, 0x2E: number()
+      case 0x05, 0x09, 0x11: _ = (number(), number())
+      case 0x0F: skipBlock()
+      case 0x10: _ = (number(), skipBlock())
+      default: break
+      }
+    }
+    return rule
+  }
+}

@@ -1,0 +1,17 @@
+# Debian packages: python3-lmdb
+# For `faultline crashes`, after build.sh. With the variable WRITEMAP, LMDB writes to a mapped file.
+faultline: 1
+name: lmdb
+duration: 800ms
+cluster:
+  nodes: 1
+  program: server
+  server:
+    # LMDB promises nothing about a crash while it creates its files.
+    setup: [/usr/bin/python3, -c, "import lmdb; lmdb.open('db')"]
+    command: [/usr/bin/python3, /scenario/engines.py, lmdb]
+    environment: {IP: "${ip}", PATIENT: yes}
+    client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
+disks: {filesystem: posix}
+workload: {type: own, clients: 1, start: 10ms}
+expect: [safety, linearizable]
