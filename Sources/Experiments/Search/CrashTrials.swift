@@ -18,27 +18,32 @@ package struct CrashTrials: Sendable {
     package let name: String
   }
 
-  package let points: Int
   /// In the order of their times.
   package let trials: [Trial]
 
   /// - Parameters:
-  ///   - run: one whose crash points were listed.
+  ///   - points: some of those that the run has listed.
+  ///   - parts: how many of a point's partial states are used.
   ///   - downtime: how long the node stays down.
-  package init(of run: RunResult, downtime: Nanoseconds, where isMeant: (CrashPoint) -> Bool) {
-    let points = run.crashPoints.filter(isMeant)
+  package init(of run: RunResult, at points: [CrashPoint], parts: Int, downtime: Nanoseconds) {
     var seen: [[NodeID]: Set<UInt64>] = [:]
     var chosen: [(point: CrashPoint, survival: Survival?)] = []
     for point in points.reversed() {
       // A loss of power also empties the temporary folders, so it is tried at least once.
       let isLast = seen[point.place.nodes] == nil
-      let new = point.states.filter {
+      let new = point.states.prefix(2 + parts).filter {
         seen[point.place.nodes, default: []].insert($0.identity).inserted || isLast && $0.survival == .nothing
       }
       chosen += new.reversed().map { (point, $0.survival) }
     }
-    self.points = points.count
     let (hosts, id) = (run.scenario.hosts, (run.scenario.faults.map(\.id).max() ?? 0) + 1)
+    // A crash is bound to change measures such as availability.
+    let expectations = run.scenario.expectations.filter {
+      switch $0 {
+      case .measure, .sometimes: false
+      default: true
+      }
+    }
     trials = chosen.reversed().map { point, survival in
       let nodes = Selector.hosts(point.place.nodes)
       let action = survival.map { FaultAction.power(nodes, keeping: $0) } ?? .crash(nodes)
@@ -48,6 +53,7 @@ package struct CrashTrials: Sendable {
       let scenario = run.scenario.changed {
         $0.faults.append(fault)
         $0.seed = run.seed
+        $0.expectations = expectations.isEmpty ? [.safety] : expectations
       }
       return Trial(
         at: point.at, scenario: scenario, name: fault.name + (survival.map { ", keeps: \($0.word)" } ?? ""))

@@ -31,8 +31,12 @@ struct CrashesCommand: AsyncParsableCommand {
 
   @OptionGroup var settings: Settings
 
-  @Option(help: "Number of random states at each point, besides those with nothing and with everything.")
-  var states = 2
+  @Option(
+    help: """
+      Number of random states at each point, besides those with nothing and with everything. The default is 4, or 1 \
+      for more than 1,000 points.
+      """)
+  var states: Int?
 
   @Option(help: ArgumentHelp("Crash only this node; may be repeated.", valueName: "name"))
   var node: [String] = []
@@ -67,7 +71,7 @@ struct CrashesCommand: AsyncParsableCommand {
   var again = false
 
   func validate() throws {
-    guard (0...1_000).contains(states) else { throw ValidationError("--states is a number from 0 to 1000") }
+    guard (0...1_000).contains(states ?? 0) else { throw ValidationError("--states is a number from 0 to 1000") }
   }
 
   func run() async throws {
@@ -76,7 +80,7 @@ struct CrashesCommand: AsyncParsableCommand {
     let isMeant = try selection(in: plain.scenario)
     Interruption.listen()
     var telemetry = TelemetryPlan.off
-    telemetry.crashStates = states
+    telemetry.crashStates = states ?? 4
     guard let first = Self.perform(Run(plain.scenario, seed: plain.seed, telemetry: telemetry)) else {
       throw ExitCode.interrupted
     }
@@ -84,13 +88,14 @@ struct CrashesCommand: AsyncParsableCommand {
       throw CommandError(
         ExitCode(min(first.verdict, .inconclusive).exitCode), "Without a crash, \(first.summary().headline)")
     }
-    let all = CrashTrials(of: first, downtime: down.time, where: isMeant)
-    let points = HumanFormat.count(UInt64(all.points), "crash point")
+    let meant = first.crashPoints.filter(isMeant)
+    let all = CrashTrials(of: first, at: meant, parts: states ?? (meant.count > 1_000 ? 1 : 4), downtime: down.time)
+    let points = HumanFormat.count(UInt64(meant.count), "crash point")
     try Terminal.print(
       "\(first.scenario.name), seed \(first.seed): \(points), at which the rules of "
         + "\(first.scenario.fileSystem.rawValue) give \(HumanFormat.count(UInt64(all.trials.count), "different state")).\n"
     )
-    guard all.points > 0 else {
+    guard !meant.isEmpty else {
       throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in that time")
     }
     if count { return }

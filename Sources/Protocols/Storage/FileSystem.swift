@@ -239,7 +239,7 @@ package struct FileSystem: Sendable {
   /// - Parameters:
   ///   - node: nil stands for all files.
   ///   - number: `changes` when the sync began.
-  package mutating func sync(_ node: Node?, upTo number: UInt64) {
+  package mutating func sync(_ node: Node?, upTo number: UInt64, isDataOnly: Bool = false) {
     guard let node else {
       commit(upTo: number)
       for node in dirty { flush(node, upTo: number) }
@@ -247,8 +247,9 @@ package struct FileSystem: Sendable {
     }
     guard let file = files[node] else { return }
     if rules.hasJournal {
-      // The sync commits the journal as far as the last record about the file. It often commits more, but does not promise to.
-      commit(upTo: min(number, file.lastRecord))
+      // The sync commits the journal as far as the last change of the inode. A write changes its times, which `fdatasync` ignores.
+      let changesInode = file.writes.contains { $0.number <= number && (!isDataOnly || $0.size != $0.sizeBefore) }
+      commit(upTo: changesInode ? number : min(number, file.lastRecord))
     } else {
       let own = journal.indices.filter { place in
         journal[place].number <= number && journal[place].entries.contains { $0.entry.folder == node }

@@ -14,6 +14,7 @@ package final class HostedDisk {
     /// 0 stands for all files.
     var inode: UInt64 = 0
     var upTo: UInt64 = 0
+    var isDataOnly = false
     var error: Int32 = 0
   }
 
@@ -111,7 +112,7 @@ package final class HostedDisk {
   func crashStates(parts: Int) -> [CrashPoint.State] {
     guard var model else { return [] }
     readMappings(into: &model)
-    let numbers = (0..<parts).map { UInt32(truncatingIfNeeded: Int(model.changes) * parts + $0) }
+    let numbers = (0..<parts).map { UInt32(truncatingIfNeeded: Int(model.changes) + 1_001 * $0) }
     let survivals: [Survival?] = [nil, .nothing] + (model.isClean ? [] : numbers.map { .part($0) })
     // Only a crash of the processes keeps the pages of a failed sync.
     let cached = model.hasUnwrittenPages ? model.changes : 0
@@ -222,7 +223,7 @@ package final class HostedDisk {
     if model != nil { readMappings(of: nodes[change.inode], into: &model!) }
     begun.append(
       Sync(
-        number: change.sync, inode: change.inode, upTo: model?.changes ?? 0,
+        number: change.sync, inode: change.inode, upTo: model?.changes ?? 0, isDataOnly: change.is_data_only,
         error: change.error))
   }
 
@@ -248,7 +249,7 @@ package final class HostedDisk {
       return
     }
     guard let node = nodes[sync.inode] else { return }
-    if sync.error == 0, outcome == .written { model?.sync(node, upTo: sync.upTo) }
+    if sync.error == 0, outcome == .written { model?.sync(node, upTo: sync.upTo, isDataOnly: sync.isDataOnly) }
     guard sync.error == EIO else { return }
     model?.failSync(node, upTo: sync.upTo)
     // The other syncs of the file have waited for the same pages.

@@ -20,6 +20,7 @@ package struct CrashPoint: Hashable, Sendable {
   }
 
   package let place: FaultPlace
+  /// That of a crash of the processes, that with nothing unsynced, and then the partial ones.
   package let states: [State]
   package var at = Instant.zero
 

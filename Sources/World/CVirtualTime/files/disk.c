@@ -233,18 +233,19 @@ int64_t wait_for_sync(thread *self, const open_file *file, int64_t result) {
   return await(self, (vt_change){.inode = file->status.st_ino}, NULL, begin_file_action(self, VT_AT_SYNC, file), result);
 }
 
-static int64_t sync_file(thread *self, int descriptor) {
+static int64_t sync_file(thread *self, int descriptor, bool is_data_only) {
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error || (!S_ISREG(file.status.st_mode) && !S_ISDIR(file.status.st_mode))) return file.error ?: -EINVAL;
   if (!is_on_disk(self->machine, &file)) return 0;
   inode *folder = S_ISDIR(file.status.st_mode) ? file.inode : NULL;
   // The disk has nothing to do.
   if (folder && folder->changes == folder->synced_changes) return 0;
-  return await(self, (vt_change){.inode = file.status.st_ino}, folder, begin_file_action(self, VT_AT_SYNC, &file), 0);
+  vt_change change = {.inode = file.status.st_ino, .is_data_only = is_data_only};
+  return await(self, change, folder, begin_file_action(self, VT_AT_SYNC, &file), 0);
 }
 
-HANDLER(fsync, int descriptor) { return sync_file(self, descriptor); }
-HANDLER(fdatasync, int descriptor) { return sync_file(self, descriptor); }
+HANDLER(fsync, int descriptor) { return sync_file(self, descriptor, false); }
+HANDLER(fdatasync, int descriptor) { return sync_file(self, descriptor, true); }
 HANDLER(sync) { return await(self, (vt_change){0}, NULL, begin_action(self, VT_AT_SYNC, "/", NULL), 0); }
 
 HANDLER(syncfs, int descriptor) {
@@ -258,7 +259,8 @@ HANDLER(msync, pointer address, size_t size, int flags) {
   shared_place place = find_shared_place(self->process, address, path);
   if (!place.device || (machine->network && place.device != machine->disk_device)) return NATIVE;
   touch(machine, find_inode(machine, place.device, place.inode), MODIFIED | CHANGED);
-  return await(self, (vt_change){.inode = place.inode}, NULL, begin_action(self, VT_AT_SYNC, path, NULL), 0);
+  vt_change change = {.inode = place.inode, .is_data_only = true};
+  return await(self, change, NULL, begin_action(self, VT_AT_SYNC, path, NULL), 0);
 }
 
 void vt_finish_sync(vt_machine *machine, uint64_t number, int error) {

@@ -119,8 +119,9 @@ typedef struct {
   const void *bytes;
   size_t count;
   int descriptor;
-  /// Of a sync: its number, and the `errno` with which it has to fail, or 0.
+  /// Of a sync: its number, whether it is `fdatasync`, and the `errno` with which it has to fail, or 0.
   uint64_t sync;
+  bool is_data_only;
   int error;
 } vt_change;
 
