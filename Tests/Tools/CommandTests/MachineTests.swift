@@ -78,6 +78,19 @@ struct MachineTests {
       try ServerRun(program, "faults=[{at: 1s, for: 1s, power: n1, keeps: nothing}]").lines.last == "['', 'new']")
   }
 
+  @Test("The end of a process does not make the `signalfd` of another one ready")
+  func signalDescriptor() throws {
+    let program = """
+      import ctypes, select
+      events = select.epoll(); events.register(ctypes.CDLL(None).signalfd(-1, (1 << 16).to_bytes(128, "little"), 0))
+      for _ in range(500):
+          if not os.fork(): os._exit(0)
+          os.wait(); events.poll(0.001)
+      print("done")
+      """
+    #expect(try ServerRun(program).log == ["0.525 n1 done"])
+  }
+
   // MARK: What the user is told
 
   @Test("The summary and the page list refusals and approximations, and the log has the calls")

@@ -38,8 +38,7 @@ static void open_files(void) {
 
 static void put_in_place(request *request) {
   int file = files[request->key];
-  // Two whole writes of the same value are harmless, and half of one is not.
-  while (pwrite(file, &request->value, sizeof(int), 0) != sizeof(int)) usleep(1000);
+  write_number(file, request->value, 0);
   if (has("answer-before-sync")) answer(request, true);
   CHECK(!(has("range-instead-of-sync") ? sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE) : fdatasync(file)));
 }

@@ -9,14 +9,9 @@ static int file;
 static void open_pages(void) { file = open_durably("pages", 0); }
 static int get_page(int key) { return number_at(file, key * PAGE); }
 
-/// A disk writes a sector as a whole, but a short write can cut a number.
-static void write_number(int number, off_t offset) {
-  while (pwrite(file, &number, sizeof number, offset) != sizeof number) usleep(1000);
-}
-
 // See Rebello and others, "Can Applications Recover from fsync Failures?", USENIX ATC 2020.
 static void put_page(request *request) {
-  write_number(request->value, request->key * PAGE);
+  write_number(file, request->value, request->key * PAGE);
   while (fsync(file) && !has("failed-sync-ignored")) CHECK(has("failed-sync-repeated"));
 }
 
@@ -44,15 +39,15 @@ const design mapped_page = {"mapping-not-synced", map_page, get_mapped, put_mapp
 // MARK: Pointers to values
 
 static int get_by_pointer(int key) {
-  int page = number_at(file, key * sizeof(int));
+  int page = number_at(file, key * 2 * sizeof(int));
   return page ? number_at(file, page * PAGE) : 0;
 }
 
 static void put_by_pointer(request *request) {
   int page = lseek(file, 0, SEEK_END) / PAGE + 1;
-  write_number(request->value, page * PAGE);
+  write_number(file, request->value, page * PAGE);
   if (!has("pointer-before-data")) CHECK(!fsync(file));
-  write_number(page, request->key * sizeof(int));
+  write_number(file, page, request->key * 2 * sizeof(int));
   CHECK(!fsync(file));
 }
 

@@ -48,6 +48,11 @@ void write_at(int file, const void *bytes, size_t count, off_t offset) {
   }
 }
 
+void write_number(int file, int number, off_t offset) {
+  // A disk writes a sector as a whole, but a short write takes only half of the bytes.
+  write_at(file, (int[]){number, 0}, 2 * sizeof number, offset);
+}
+
 int number_at(int file, off_t offset) {
   int number;
   return pread(file, &number, sizeof number, offset) == sizeof number ? number : 0;

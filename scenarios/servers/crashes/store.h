@@ -52,6 +52,8 @@ const char *name_of(const char *prefix, int number);
 /// Creates the file if it is missing, and makes its name durable.
 int open_durably(const char *name, int flags);
 void write_at(int file, const void *bytes, size_t count, off_t offset);
+/// Changes a number atomically. It needs room for two.
+void write_number(int file, int number, off_t offset);
 /// 0 if the file is too short.
 int number_at(int file, off_t offset);
 /// 0 if the file is missing or too short.

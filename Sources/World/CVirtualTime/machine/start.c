@@ -202,6 +202,12 @@ static void prepare_host(void) {
   sigaction(SIGCHLD, NULL, &action);
   action.sa_flags |= SA_NOCLDSTOP;
   sigaction(SIGCHLD, &action, NULL);
+  // The signal for the end of a thread is dropped at once only if the host does not block it. While it was pending, the host would
+  // find the `signalfd` of a program ready.
+  sigset_t ended;
+  sigemptyset(&ended);
+  sigaddset(&ended, SIGCHLD);
+  pthread_sigmask(SIG_UNBLOCK, &ended, NULL);
 }
 
 vt_machine *vt_create(const vt_settings *settings, const char **step) {
