@@ -65,7 +65,7 @@ struct LongRunTests {
     "A signal ends a run, and keeps its output, the finished runs and their JUnit file",
     arguments: [
       ("INT", "while sleep 1; do :; done"), ("TERM", "while :; do i=$((i + 1)); done"),
-      ("TERM", "mkfifo p; cat /proc/self/cwd/p"),
+      ("TERM", "mkfifo p; cat /proc/thread-self/cwd/p"),
     ])
   func interruption(signal: String, rest: String) throws {
     try Tool.within { folder in
