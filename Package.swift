@@ -48,8 +48,9 @@ func target(_ path: String, _ folders: String = "", _ products: [Target.Dependen
     resources: embeds.map { .embedInCode($0) }, swiftSettings: settings)
 }
 
-func program(_ folder: String, _ folders: String) -> Target {
-  target("Programs/\(folder)", "Primitives Telemetry Node Language World Outcomes Scenarios \(folders)")
+func program(_ folder: String, _ folders: String, embeds: [String] = []) -> Target {
+  target(
+    "Programs/\(folder)", "Primitives Telemetry Node Language World Outcomes Scenarios \(folders)", embeds: embeds)
 }
 
 func executable(_ folder: String, _ folders: String, exclude: [String] = []) -> Target {
@@ -121,7 +122,12 @@ let programs: [Target] = [
   program("Replica", "CRDT Replication"),
   program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
-  program("Machine", "Sockets Storage Processes"),
+  // The ready clients travel inside the program.
+  program(
+    "Machine", "Sockets Storage Processes",
+    embeds: ["faultline", "etcd", "http", "mongodb", "nats", "redis", "sql", "zookeeper"].map {
+      "Clients/\($0)_client.py"
+    }),
 ]
 
 let experiments: [Target] = [

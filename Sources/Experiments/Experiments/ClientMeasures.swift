@@ -79,10 +79,14 @@ package struct ClientMeasures {
         guard let start = open.removeValue(forKey: event.operation) else { continue }
         // A client with a history of its own reports in this way that the key had another value.
         let isMismatch = outcome == .fail && event.name == "cas" && event.fields.isEmpty
+        // A server that aborts a transaction because of another one, or that has given a lock to another client, does its work.
+        let isConflict =
+          outcome == .fail
+          && event.fields.contains { $0.name == "error" && $0.value.text?.hasPrefix("conflict") == true }
         operations.append(
           Operation(
             invoked: start.at, ended: event.at, outcome: event.isCutShort ? nil : outcome, name: event.name,
-            isLocal: start.isLocal, isServed: outcome == .ok || isMismatch, invocation: start.place,
+            isLocal: start.isLocal, isServed: outcome == .ok || isMismatch || isConflict, invocation: start.place,
             completion: place))
       }
     }

@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineWorkloads
 import FaultlineWorld
 
 /// Evaluates a scenario's expectations for a finished run.
@@ -25,8 +26,8 @@ struct ExpectationEvaluator {
   /// Why the cluster made no progress; set only if the clients' recovery took too long.
   let stall: Stall?
   let marks: [MarkCount]
-  /// Empty if no expectation needs it.
-  let history: History
+  let judgment: HistoryJudgment
+  private var history: History { judgment.history }
   /// nil if the scenario does not expect linearizability.
   let linearizability: Linearizability.Verdict?
 
@@ -50,6 +51,12 @@ struct ExpectationEvaluator {
     case .monotonicReads: session(.monotonicReads)
     case .monotonicWrites: session(.monotonicWrites)
     case .committedReads: session(.committedReads)
+    case .isolation(let demand): judgment.finding(on: demand)
+    case .equalReplicas:
+      Finding(
+        expectation.name,
+        clients.scenario.workload?.operations.base.compareReplicas(in: clients.recording.history)
+          ?? .inconclusive(""))
     case .recovers(let bound, let operations): recovers(within: bound, operations)
     case .converges(let bound): converges(within: bound)
     case .heals(let kinds, let bound): heals(kinds, within: bound)
@@ -72,7 +79,8 @@ struct ExpectationEvaluator {
 
   private var safety: Finding {
     guard let first = violations.first else {
-      return Finding(name: "safety", outcome: .held, detail: "no invariant was broken")
+      let checked = judgment.remark.isEmpty ? "" : "; \(judgment.remark)"
+      return Finding(name: "safety", outcome: .held, detail: "no invariant was broken\(checked)")
     }
     return Finding(name: "safety", outcome: .violated, detail: "\(first.invariant) was broken")
   }
@@ -288,6 +296,8 @@ extension Scenario.Expectation {
     case .monotonicReads: "monotonic_reads"
     case .monotonicWrites: "monotonic_writes"
     case .committedReads: "committed_reads"
+    case .isolation(let demand): demand.name
+    case .equalReplicas: "equal_replicas"
     case .recovers: "recovers"
     case .converges: "converges"
     case .heals: "heals"

@@ -47,12 +47,17 @@ extension RunResult {
   /// The fingerprint of the first violation; nil if the run did not fail.
   package var fingerprint: FailureFingerprint? {
     if let first = violations.first {
-      return FailureFingerprint(promise: first.invariant.description, role: violatorRole, detail: first.detail)
+      // The sentences of workloads have values and counts that change with each operation that is left out.
+      return FailureFingerprint(
+        promise: first.invariant.description, role: violatorRole, detail: proof == nil ? first.detail : "")
     }
     if stop == .stall { return FailureFingerprint(promise: "stall", role: "", detail: "") }
     guard let missed = findings.first(where: { $0.outcome == .violated }) else { return nil }
     if let explanation, missed.name == "linearizable" {
       return FailureFingerprint(promise: missed.name, role: "", detail: explanation.culprit.shape)
+    }
+    if let proof, missed.detail.hasPrefix(proof.name) {
+      return FailureFingerprint(promise: missed.name, role: proof.name, detail: "")
     }
     // By how much a limit was exceeded does not identify the failure.
     return FailureFingerprint(

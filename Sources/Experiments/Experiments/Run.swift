@@ -173,12 +173,13 @@ package struct Run: Sendable {
     figures += healing?.figures ?? []
     let companion = simulation.companion as? any MeasuredCompanion
     figures += companion?.figures(until: simulation.now) ?? []
-    let (history, anomalies) = scenario.judgeHistory(
-      of: recording, besides: processes?.watchingReads ?? [], until: simulation.now)
-    let violations = simulation.violations(besides: (checker.violations + anomalies).sorted { $0.at < $1.at })
+    let judgment = HistoryJudgment(
+      scenario, recording, besides: processes?.watchingReads ?? [], until: simulation.now)
+    let violations = simulation.violations(
+      besides: (checker.violations + judgment.violations).sorted { $0.at < $1.at })
     var linearizability: Linearizability.Verdict?
     if let budget = scenario.searchBudget, let model = scenario.workload?.operations.base.model {
-      linearizability = Linearizability(model, budget: budget).check(history)
+      linearizability = Linearizability(model, budget: budget).check(judgment.history)
     }
     let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
     let own = checker.marks(programs, recording.history)
@@ -197,12 +198,16 @@ package struct Run: Sendable {
       clients: clients, healing: healing, violations: violations, hasMetLimit: processes?.limit != nil,
       figures: figures,
       spreads: spreads, owed: owed, words: J.spreadWords,
-      liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, history: history,
+      liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, judgment: judgment,
       linearizability: linearizability)
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
-    let unread = Self.unfinishedFinalReads(of: simulation, recording)
-    let doubts = isComplete ? (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) + unread : []
+    let unread = clients.doubts(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
+    var doubts = isComplete ? (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) + unread : []
+    // The other doubts tell why the workload could show nothing.
+    if isComplete, doubts.isEmpty { doubts = judgment.doubts }
+    var proof = violations.first?.invariant == judgment.violations.first?.invariant ? judgment.proof : nil
+    proof?.remark = judgment.anomalies
     let shortcomings =
       processes?.limit.map { [$0] }
       ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) }
@@ -210,7 +215,7 @@ package struct Run: Sendable {
       scenario: scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
       findings: (isComplete ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now)) + shortcomings,
-      explanation: explanation, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
+      explanation: explanation, proof: proof, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
       crashPoints: processes?.crashPoints ?? [], checkpoints: checkpoints)
@@ -221,16 +226,6 @@ package struct Run: Sendable {
     }
     result.completeTelemetry(telemetry, healing)
     return result
-  }
-
-  /// A sentence if the run has ended before its final reads; otherwise none.
-  private static func unfinishedFinalReads<P, J>(of simulation: Simulation<P, J>, _ recording: Recording)
-    -> [String]
-  {
-    guard let times = simulation.plan.workload?.value.finalReads, !times.isEmpty else { return [] }
-    let open = recording.history.count { $0.operation >= RequestID.firstFinal && $0.isCutShort }
-    let missing = open + times.count { $0 > simulation.now }
-    return missing == 0 ? [] : ["the run ended before \(missing) of its \(times.count) final reads; make it longer"]
   }
 
   /// The nodes that must make progress: those that are up, and in the healed core if there is one.
@@ -263,40 +258,6 @@ extension Scenario {
     for case .recovers(let bound, let operations) in expectations { return (bound, operations) }
     return nil
   }
-
-  /// Returns the history, which is empty if nothing needs it, and the first answer that violates an invariant of the workload.
-  fileprivate func judgeHistory(of recording: Recording, besides reads: [HistoryEvent], until end: Instant) -> (
-    History, [Violation]
-  ) {
-    // A store has no invariant of its own.
-    guard let workload = workload?.operations.base, checksHistory || !(workload is Register) else {
-      return (History(), [])
-    }
-    let events = reads.isEmpty ? recording.history : (recording.history + reads).sorted { $0.at < $1.at }
-    do {
-      let history = try History(events, processes: recording.processes, workload.vocabulary)
-      guard let anomaly = workload.anomaly(in: history) else { return (history, []) }
-      let process = recording.processes.firstIndex(of: anomaly.call.server ?? anomaly.call.client) ?? 0
-      let time = min(end, Instant(nanoseconds: history.operations[anomaly.call.place].end))
-      return (
-        history, [Violation(invariant: anomaly.invariant, at: time, process: process, detail: anomaly.detail)]
-      )
-    } catch {
-      let event = events[error.place]
-      let violation = Violation(
-        invariant: "history-is-valid", at: event.at, process: event.process, detail: error.message)
-      return (History(), [violation])
-    }
-  }
-
-  private var checksHistory: Bool {
-    expectations.contains {
-      switch $0 {
-      case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
-      case .safety, .recovers, .converges, .heals, .measure, .sometimes: false
-      }
-    }
-  }
 }
 
 /// The trace of a run, if it was recorded while the run went. Watching changes no run, so all traces count as equal.
@@ -323,6 +284,8 @@ package struct RunResult: Hashable, Sendable {
   package var findings: [Finding]
   /// Why the history is not linearizable; nil if it is, or if that was not checked.
   package let explanation: LinearizabilityExplanation?
+  /// What shows the first violation of the workload or of an expectation about transactions; nil if there is none.
+  package let proof: Proof?
   package let figures: [Figures]
   /// The incidents that control loops reported; empty without control loops.
   package let incidents: [RunSummary.Incident]
@@ -352,10 +315,15 @@ package struct RunResult: Hashable, Sendable {
     return .pass
   }
 
+  /// When the first violation or wrong answer was seen; nil if that is not known.
+  package var failedAt: Instant? {
+    violations.first?.at ?? (explanation?.culprit.end ?? proof?.end).map(Instant.init(nanoseconds:))
+  }
+
   /// What the last loss of power before the failure has taken from real programs, as a clause; nil if nothing.
   package var losses: String? {
     guard verdict == .violation else { return nil }
-    let failure = violations.first?.at ?? explanation?.culprit.end.map(Instant.init(nanoseconds:)) ?? end
+    let failure = failedAt ?? end
     let earlier = recording.faults.flatMap(\.occurrences).filter { $0.from <= failure && !$0.losses.isEmpty }
     guard let last = earlier.max(by: { $0.from < $1.from }) else { return nil }
     let more = last.losses.count > 2 ? "; and \(last.losses.count - 2) more" : ""

@@ -50,7 +50,7 @@ package struct RunStore: Sendable {
     "summary.json", "history.jsonl", "trace.otlp.jsonl", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
     TapeFile.name,
     "scenario.yaml",
-    "linearizability.json", "linearizability.txt", "report.html", "output.log",
+    "linearizability.json", "linearizability.txt", "anomaly.json", "anomaly.txt", "report.html", "output.log",
   ]
 
   private static func isOwn(_ name: String) -> Bool {

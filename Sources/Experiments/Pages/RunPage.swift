@@ -36,6 +36,7 @@ package struct RunPage {
         let isMesh = record.trace?.names.contains("adverts") == true
         let isFailure = summary.verdict != .pass && !isMesh
         if record.explanation != nil { order(&html) }
+        if let proof = record.proof { ProofDrawing(proof).write(into: &html) }
         if isFailure, record.trace != nil { messages(&html) }
         timeline(&html)
         if isMesh { topology(&html) }

@@ -63,6 +63,7 @@ package struct RunStory {
   package var moment: Int64? {
     if let violation = summary.violations.first { return violation.atNS }
     if let explanation = record.explanation { return explanation.operation.end_ns ?? explanation.operation.call_ns }
+    if let end = record.proof?.end { return RunRecord.moment(end) }
     guard summary.verdict == .violation else { return nil }
     // The first incident that a loop closed too early, or else the first one that was diagnosed a second time.
     if let early = summary.incidents.first(where: { !faultsStillActing(as: $0).isEmpty }) { return early.endNS }

@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -76,6 +77,8 @@ package struct RunRecord: Sendable {
   package private(set) var strikes: [Strike] = []
   package var operations: [Operation] = []
   package var explanation: Explanation?
+  /// What shows an anomaly of the workload or of its transactions.
+  package var proof: Proof?
   /// The text of the scenario as it was run; empty if the file is missing.
   package var scenario = ""
   /// The smallest scenario that fails in the same way, as `shrink` writes it; nil if there is none.
@@ -102,7 +105,7 @@ package struct RunRecord: Sendable {
   }
 
   /// Limits a time from a file to the possible range of a run, from zero to ten years.
-  static func moment(_ ns: Int64) -> Int64 { min(max(0, ns), 315_576_000_000_000_000) }
+  package static func moment(_ ns: Int64) -> Int64 { min(max(0, ns), 315_576_000_000_000_000) }
 
   /// - Parameter trace: the trace of the repeated run, or the reason why the run could not be repeated.
   /// - Throws: `Unreadable` if the summary cannot be read. Without it nothing can be shown.
@@ -139,6 +142,15 @@ package struct RunRecord: Sendable {
       explanation = try? JSONDecoder().decode(Explanation.self, from: Data(bytes))
       explanation?.keepTimesInBounds()
       if explanation == nil { lacking.append("linearizability.json is damaged: no explanation of it is shown.") }
+    }
+    if case .success(let bytes) = files("anomaly.json") {
+      proof = try? JSONDecoder().decode(Proof.self, from: Data(bytes))
+      if let places = proof?.operations.indices,
+        proof?.edges.allSatisfy({ places ~= $0.from && places ~= $0.to }) != true
+      {
+        proof = nil
+      }
+      if proof == nil { lacking.append("anomaly.json is damaged: no explanation of it is shown.") }
     }
     if case .success(let bytes) = files(Self.smallestName) { smallest = String(decoding: bytes, as: UTF8.self) }
     if case .success(let bytes) = files(OutputLog.name) { output = OutputLog.read(bytes, processes: processes) }

@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -45,18 +46,29 @@ struct ExpectationTerms {
   ]
 
   /// The expectations that are a single word.
-  static let words: [(name: String, explanation: String, expectation: Scenario.Expectation)] = [
-    ("safety", "No invariant of the program is violated.", .safety),
-    ("linearizable", "The clients' operations are linearizable.", .linearizable(budget: Scenario.standardSearch)),
-    ("read_your_writes", "A client's read reflects all its completed writes.", .readYourWrites),
-    ("monotonic_reads", "A client never reads an older state than it has read before.", .monotonicReads),
-    ("monotonic_writes", "A client's writes take effect in the order in which it made them.", .monotonicWrites),
-    ("committed_reads", "Every read, even a stale one, returns a committed state.", .committedReads),
-  ]
+  static let words: [(name: String, explanation: String, expectation: Scenario.Expectation)] =
+    [
+      ("safety", "No invariant of the program is violated.", .safety),
+      ("linearizable", "The clients' operations are linearizable.", .linearizable(budget: Scenario.standardSearch)),
+      ("read_your_writes", "A client's read reflects all its completed writes.", .readYourWrites),
+      ("monotonic_reads", "A client never reads an older state than it has read before.", .monotonicReads),
+      ("monotonic_writes", "A client's writes take effect in the order in which it made them.", .monotonicWrites),
+      ("committed_reads", "Every read, even a stale one, returns a committed state.", .committedReads),
+      ("equal_replicas", "All servers give the same answers to the final reads.", .equalReplicas),
+    ]
+    + IsolationModel.all.map {
+      (Isolation.Demand.model($0).name, "The transactions satisfy the model \($0.name).", .isolation(.model($0)))
+    }
+
+  static let anomaly = Format<IsolationAnomaly>(
+    read: { field throws(ScenarioError) in
+      let name = try field.word(of: IsolationAnomaly.basic.map(\.name))
+      return IsolationAnomaly.basic.first { $0.name == name }!
+    }, write: { $0.name }, schema: ["enum": .words(IsolationAnomaly.basic.map(\.name))])
 
   static let names =
     words.map(\.name) + maps.map(\.name).filter { name in !words.contains { $0.name == name } } + [
-      "measure", "sometimes",
+      "measure", "sometimes", "without",
     ]
 
   /// An expectation as it is written in a scenario.
@@ -70,6 +82,7 @@ struct ExpectationTerms {
       return text("recovers", Self(within: within, operations: operations))
     case .converges(let within): return text("converges", Self(within: within))
     case .heals(let kinds, let within): return text("heals", Self(within: within, kinds: kinds))
+    case .isolation(.without(let anomaly)): return "{without: \(anomaly.name)}"
     case .sometimes(let marks): return "{sometimes: \(Spelling.list(marks.map(\.name)))}"
     case .measure(let bound):
       let value =
@@ -114,7 +127,10 @@ extension ScenarioSchema {
     let sometimes = map(
       "Rare events that must each occur with at least one seed. This is only checked from 1,000 seeds on.",
       required: ["sometimes"], [("sometimes", ["anyOf": [mark, ["type": "array", "minItems": 1, "items": mark]]])])
-    return ["anyOf": .list(words + maps + [measure, sometimes])]
+    let without = map(
+      "The transactions do not have this anomaly.", required: ["without"],
+      [("without", ExpectationTerms.anomaly.schema)])
+    return ["anyOf": .list(words + maps + [without, measure, sometimes])]
   }
 
   private static var measure: SchemaValue {

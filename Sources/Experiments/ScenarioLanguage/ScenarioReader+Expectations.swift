@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -22,7 +23,7 @@ extension ScenarioReader {
       if let type = operations?.name, operations.map(expectation.fits) == false {
         throw ScenarioError(
           at: element.value.place,
-          "this is about a key-value store, which the workload '\(type)' does not use; remove it")
+          "this is about \(expectation.subject), which the workload '\(type)' does not use; remove it")
       }
       guard seen.insert(expectation).inserted else {
         throw ScenarioError(at: element.value.place, "this expectation is there twice; expected it once")
@@ -38,6 +39,12 @@ extension ScenarioReader {
       throw ScenarioError(
         at: field.value.place,
         "'sometimes' judges many runs together and none by itself; expected something of each run too, such as safety"
+      )
+    }
+    guard !(operations is RandomTransactions) || !expectations.compactMap(\.demand).isEmpty else {
+      throw ScenarioError(
+        at: field.value.place,
+        "nothing says what the transactions promise; expected a model such as serializable, snapshot_isolation or read_committed"
       )
     }
     // The included store does nothing without clients. For real processes, safety says that they start and keep running.
@@ -60,6 +67,7 @@ extension ScenarioReader {
         let sample =
           switch word {
           case "measure": "{measure: elections, at_most: 5}"
+          case "without": "{without: G2-item}"
           case "sometimes": "{sometimes: [process_crashed]}"
           case "heals": "{heals: {kinds: [crash], within: 30s}}"
           default: "{\(word): {within: 2s}}"
@@ -76,12 +84,16 @@ extension ScenarioReader {
       return plain
     }
     let maps = ExpectationTerms.maps
-    let names = maps.map(\.name) + ["sometimes", "measure"]
+    let names = maps.map(\.name) + ["without", "sometimes", "measure"]
     let fields = try FieldReader(element.value, name: element.name, keys: names + ["of", "at_most", "at_least"])
     let (key, field) = try fields.exactlyOne(of: names)
     if key == "measure" { return .measure(try measure(field, fields, program, workload: workload)) }
     if let bound = fields.optional("at_most") ?? fields.optional("at_least") ?? fields.optional("of") {
       throw ScenarioError(at: bound.keyPlace, "\(bound.name) belongs to a measure; expected '\(key)' alone")
+    }
+    if key == "without" {
+      try requireWorkload(field, workload)
+      return .isolation(.without(try ExpectationTerms.anomaly.read(field)))
     }
     guard let keys = maps.first(where: { $0.name == key })?.keys else {
       return .sometimes(try marks(field, program, workload: workload))
@@ -206,8 +218,16 @@ extension Scenario.Expectation {
     switch self {
     case .linearizable: workload.model != nil
     case .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: workload is Register
+    case .isolation: !workload.isGenerated || workload is RandomTransactions || workload is LongFork
+    case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
     case .safety, .recovers, .converges, .heals, .measure, .sometimes: true
     }
+  }
+
+  fileprivate var subject: String {
+    demand != nil
+      ? "transactions of reads and writes"
+      : self == .equalReplicas ? "final reads of the whole state" : "a key-value store"
   }
 }
 

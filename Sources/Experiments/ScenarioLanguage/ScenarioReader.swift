@@ -107,6 +107,10 @@ package enum ScenarioReader {
         "'\(fault.kind)' has no effect on a process that runs in real time"
           + (cluster.program.processes?.realTimeReason.map { ", as it has to here: \($0)" } ?? "") + "; remove it")
     }
+    if let workload, var plan = scenario.workload {
+      plan.planFinalReads(workload, in: scenario)
+      scenario.workload = plan
+    }
     if scenario.heals == .core { try refuseLateFaults(scenario.faults, faults, span) }
     scenario.choices = try choices(
       fields.optional("choices"), hosts, scenario.faults, workload: scenario.workload != nil)

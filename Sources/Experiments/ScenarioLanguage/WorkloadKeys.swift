@@ -102,11 +102,12 @@ extension Scenario.WorkloadPlan {
       Key(
         "stop", \.stop, .moment,
         "The time at which clients stop sending new operations, counted from the start of the run."
-      ).otherwise("the end of the run")
+      ).otherwise("the end of the run, or early enough for final reads")
       Key(
-        "final_reads", \.finalReads, .moment,
-        "The time at which clients begin to read everything, one read every 10 ms. It must not be before `stop`."
-      ).page("workloads.md#final-reads")
+        "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNothing("none") },
+        "The time at which clients begin to read everything, or `none`. It must not be before `stop`."
+      ).written { $0.finalReads != nil || $0.operations.base.needsFinalReads }.otherwise("depends on the workload")
+        .page("workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
         "The numbers of the operations that clients send, in ascending order. All others are left out."
@@ -140,6 +141,25 @@ extension Scenario.WorkloadPlan {
     throw ScenarioError(
       at: (first ?? last)?.value.place ?? fields.place,
       "\(fields.name): the start, \(Spelling.moment(start)), is not before the stop, \(Spelling.moment(stop))")
+  }
+
+  /// Gives a workload that needs final reads the time for them: after the operations and the faults, and a pause for recovery.
+  ///
+  /// - Parameter field: the section `workload`.
+  mutating func planFinalReads(_ field: Field, in scenario: Scenario) {
+    guard operations.base.needsFinalReads else { return }
+    let end = Instant.zero + scenario.duration
+    if field.inner("final_reads") == nil {
+      if field.inner("stop") == nil { stop = end - (end - start) / 5 }
+      let calm = scenario.faults.reduce(stop) { calm, fault in
+        switch fault.schedule {
+        case .once(_, let until, _): max(calm, until)
+        case .repeating(let nemesis): max(calm, nemesis.to + (nemesis.branches.map(\.duration).max() ?? .zero))
+        }
+      }
+      if calm < end { finalReads = calm + (end - calm) / 2 }
+    }
+    spreadFinalReads(until: end)
   }
 
   // MARK: Pacing

@@ -30,7 +30,7 @@ extension Shrinker {
   mutating func cutTail() {
     guard !isMeasured else { return }
     let duration = best.scenario.duration
-    let seen = best.violations.first?.at.nanoseconds ?? best.explanation?.culprit.end
+    let seen = best.failedAt?.nanoseconds
     // If the time of the failure is not known, fractions of the duration are tried.
     let ends = seen.map { [Nanoseconds($0) + .milliseconds(1)] } ?? [duration / 4, duration / 2, duration / 4 * 3]
     for end in ends where end < duration && end.count > 0 {
@@ -46,6 +46,7 @@ extension Shrinker {
   mutating func minimiseOperations() {
     // A measured expectation depends on all operations.
     guard best.scenario.workload != nil, !isMeasured else { return }
+    keepProof()
     let made = best.recording.history.filter { $0.kind == .invoke }.map(\.operation).sorted()
     guard !made.isEmpty else { return }
     if best.scenario.workload?.only != made {
@@ -54,6 +55,23 @@ extension Shrinker {
     let left = minimise(made, "operations") { $0.with(operations: $1) }
     // If no operation is needed, the clients may not be needed either.
     if left.isEmpty { _ = take([best.scenario.changed { $0.workload = nil }], "clients") }
+  }
+
+  /// Tries the operations of the proof alone, then with the final reads, then with those around them. Halving would need hundreds of
+  /// runs to get there.
+  private mutating func keepProof() {
+    guard let proof = best.proof, let end = proof.end, let start = proof.operations.map(\.call).min() else {
+      return
+    }
+    let invocations = best.recording.history.filter { $0.kind == .invoke }
+    let own = Set(proof.operations.map(\.number))
+    let final = own.union(invocations.map(\.operation).filter { $0 >= RequestID.firstFinal })
+    let wider = [0, 1, 4].map { (factor: Int64) in
+      final.union(
+        invocations.filter { (start - factor * (end - start)...end).contains($0.at.nanoseconds) }.map(\.operation))
+    }
+    let candidates = ([own, final] + wider).filter { $0.count < invocations.count }
+    _ = take(candidates.map { best.scenario.with(operations: $0.sorted()) }, "the operations of the proof")
   }
 
   // MARK: Parameters
@@ -120,7 +138,7 @@ extension Shrinker {
       ] + ofWorkload + [
         { $0.changed { $0.workload?.valueSize = 8 } },
         { $0.changed { $0.workload?.reads = ReadMode.readIndex.alone } },
-        { $0.changed { $0.workload?.finalReads = nil } },
+        { $0.changed { $0.setFinalReads(nil) } },
       ], "parameters", seeds: 4)
     _ = minimise(best.scenario.clocks.exceptions, "clocks") { scenario, exceptions in
       scenario.changed { $0.clocks.exceptions = exceptions }
@@ -145,6 +163,11 @@ extension Shrinker {
 
 extension Scenario {
   fileprivate func with(operations: [UInt64]) -> Scenario { changed { $0.workload?.only = operations } }
+
+  fileprivate mutating func setFinalReads(_ time: Instant?) {
+    workload?.finalReads = time
+    workload?.spreadFinalReads(until: .zero + duration)
+  }
 
   /// The scenario with an earlier end. Everything before the new end stays the same.
   fileprivate func cut(to end: Nanoseconds) -> Scenario {
@@ -172,6 +195,7 @@ extension Scenario {
         let start = workload.start < last ? workload.start : .zero
         $0.workload?.start = start
         $0.workload?.stop = max(min(workload.stop, last), start + Nanoseconds(1))
+        $0.setFinalReads(workload.finalReads.flatMap { $0 < last ? $0 : nil })
       }
       $0.faults = faults
     }

@@ -2,6 +2,7 @@ import FaultlineHosted
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
+import FaultlineWorkloads
 
 /// Lets the workloads of Faultline use your nodes. It turns an operation into a message, and the reply into an outcome.
 ///
@@ -39,12 +40,15 @@ struct GuestClient<N: Node>: HostedNode {
   private let nodes: [String]
   private let timeout: Nanoseconds
   private var turn: Int
+  private var memory: ClientMemory
   private var host = GuestHost<N>()
   /// In the order of their deadlines.
-  private var calls: [(request: RequestID, node: Int, deadline: Instant)] = []
+  private var calls: [(request: RequestID, operation: Operation, argument: Value?, node: Int, deadline: Instant)] =
+    []
 
   /// - Parameter number: the number of the client, from 0.
-  init(_ client: Client<N.Message>, number: Int, nodes: [String], timeout: Nanoseconds) {
+  init(_ client: Client<N.Message>, number: Int, nodes: [String], timeout: Nanoseconds, _ memory: ClientMemory) {
+    self.memory = memory
     self.client = client
     self.nodes = nodes
     self.timeout = timeout
@@ -57,11 +61,13 @@ struct GuestClient<N: Node>: HostedNode {
 
   mutating func step(_ input: Input<Hosted>, context: inout StepContext, effects: inout Effects<Hosted>) {
     switch input {
-    case .request(let request, .operation(let operation)):
+    case .request(let request, .operation(var operation)):
+      let argument = memory.argument(of: operation)
+      operation.value = argument ?? operation.value
       guard let content = host.encode(client.request(operation)) else { return }
       turn += 1
       let node = operation.server.flatMap(nodes.firstIndex) ?? turn % nodes.count
-      calls.append((request, node, context.monotonic + timeout))
+      calls.append((request, operation, argument, node, context.monotonic + timeout))
       effects.send(GuestHost<N>.message(content, for: request), to: Endpoint(NodeID(UInt32(node))))
     case .message(let message, _):
       guard let place = calls.firstIndex(where: { $0.request == message.content.request }),
@@ -81,6 +87,8 @@ struct GuestClient<N: Node>: HostedNode {
     let call = calls.remove(at: place)
     var outcome = outcome
     outcome.server = nodes[call.node]
+    outcome.argument = call.argument
+    memory.remember(call.operation, outcome)
     effects.append(.reply(call.request, .outcome(outcome)))
   }
 }

@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
+import FaultlineWorkloads
 import FaultlineWorld
 
 /// How the simulation runs the nodes of another package: `NodeHosting` or `ProgramHosting`.
@@ -51,7 +52,9 @@ enum NodeHosting<Guest: Node>: Hosting {
     guard let workload = scenario.workload, let client = Guest.client else { return nil }
     let names = scenario.cluster.nodes
     let clients = (0..<workload.clients).map {
-      Hosted(GuestClient<Guest>(client, number: $0, nodes: names, timeout: workload.timeout))
+      Hosted(
+        GuestClient<Guest>(
+          client, number: $0, nodes: names, timeout: workload.timeout, ClientMemory(workload.operations.base)))
     }
     let arrivals = workload.arrivals(nodes: nodes.count, servers: names) { generator in
       HostedRequests { .operation(generator.request(number: $0, choices: $1)) }

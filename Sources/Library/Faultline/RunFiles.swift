@@ -58,6 +58,12 @@ extension RunStore.File {
         RunStore.File("linearizability.txt", Array(($0.text + "\n").utf8)),
       ]
     }
+    let proof = result.proof.map {
+      [
+        RunStore.File("anomaly.json", JSONText.document($0, .indented)),
+        RunStore.File("anomaly.txt", Array(($0.text + "\n").utf8)),
+      ]
+    }
     let output = recording.output.lines.isEmpty ? [] : [RunStore.File(OutputLog.name, OutputLog.file(recording))]
     return [
       RunStore.File("summary.json", summary.summaryJSON()),
@@ -73,7 +79,7 @@ extension RunStore.File {
         TapeFile.name,
         TapeFile.lines(result.tape(version: Version.current), choices: ScenarioWriter.choices(scenario))),
       RunStore.File("scenario.yaml", Array(ScenarioWriter.yaml(scenario).utf8)),
-    ] + (explanation ?? []) + output
+    ] + (explanation ?? []) + (proof ?? []) + output
   }
 }
 

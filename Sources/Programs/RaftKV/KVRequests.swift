@@ -2,11 +2,11 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorkloads
 
-/// Turns the operations of a workload into those of the store. A counter is a list of its amounts.
+/// Turns the operations of a workload into those of the store. A counter is a list of its amounts, and a set is that of one key.
 public struct KVRequests: RequestSource {
   public typealias Response = KVOutcome
 
-  static let functions = Register.functions + [.addAmount, .readCounter]
+  static let functions = Register.functions + [.addAmount, .readCounter, .addElement, .readSet]
   private static let readPurpose = Purpose(131, "workload-read")
 
   private let generator: Generator
@@ -45,7 +45,8 @@ public struct KVRequests: RequestSource {
     if number < RequestID.firstFinal, let numbers = store?.numbers(of: number, choices) { return numbers }
     let operation = generator.request(number: number, choices: choices)
     switch operation.function {
-    case .get, .readCounter: return (.get, Int(operation.key?.integer ?? 0), 0, nil)
+    case .addElement: return (.add, 0, operation.value?.integer ?? 0, nil)
+    case .get, .readCounter, .readSet: return (.get, Int(operation.key?.integer ?? 0), 0, nil)
     case .addAmount: return (.append, 0, operation.value?.integer ?? 0, nil)
     default: preconditionFailure("a scenario has only functions that its client has")
     }
@@ -61,14 +62,16 @@ public struct KVRequests: RequestSource {
 
 extension KVRequests: RestatingSource {
   package func restate(_ history: inout [HistoryEvent]) {
-    guard generator.workload is Counter else { return }
+    guard store == nil else { return }
+    let isCounter = generator.workload is Counter
     for place in history.indices {
       let isRead = history[place].name == Function.get.name
       history[place].name = (isRead ? Function.readCounter : .addAmount).name
       history[place].fields.removeAll { $0.name == "key" }
       guard isRead, let field = history[place].fields.firstIndex(where: { $0.name == "value" }) else { continue }
-      let amounts = history[place].fields[field].value.elements.compactMap(\.integer)
-      history[place].fields[field].value = .integer(amounts.reduce(0, +))
+      let elements = history[place].fields[field].value.elements
+      history[place].fields[field].value =
+        isCounter ? .integer(elements.compactMap(\.integer).reduce(0, +)) : .list(elements)
     }
   }
 }

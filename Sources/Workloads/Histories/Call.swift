@@ -11,7 +11,15 @@ package struct Call: Sendable {
   package let isCurrent: Bool
   /// nil if the history has none.
   package internal(set) var outcome: Outcome?
+  /// When it began and ended, as in `History.Entry`.
+  package let call: Int64
+  package var end: Int64 { outcome?.kind == .info ? .max : stop }
+  /// When its client stopped waiting, whatever the outcome.
+  package internal(set) var stop = Int64.max
 
+  package var isOK: Bool { outcome?.kind == .ok }
+  /// Whether it is one of a run's final reads.
+  package var isFinal: Bool { number >= RequestID.firstFinal }
   /// The node that was asked; nil if the history does not say.
   package var server: String? { outcome?.server ?? operation.server }
 }

@@ -114,12 +114,12 @@ package struct History: Sendable {
   /// The value of each object before the first operation; 0 if the objects do not exist at first.
   package private(set) var initial: Int32 = 0
   private var eventCount = 0
+  private var values = ValueNumbers()
   /// All values, by number. Number 0 is `null`.
-  package private(set) var data: [Value] = [.null]
+  package var data: [Value] { values.values }
   /// Names of processes, by number.
   package private(set) var processes: [String] = []
   // Never iterated: the order would not be deterministic.
-  private var numbers: [Value: Int32] = [.null: 0]
   private var processNumbers: [String: Int32] = [:]
 
   package init() {}
@@ -134,13 +134,7 @@ package struct History: Sendable {
     return other
   }
 
-  package mutating func number(of datum: Value) -> Int32 {
-    if let number = numbers[datum] { return number }
-    let number = Int32(data.count)
-    data.append(datum)
-    numbers[datum] = number
-    return number
-  }
+  package mutating func number(of datum: Value) -> Int32 { values.number(of: datum) }
 
   package mutating func process(named name: String) -> Int32 {
     if let number = processNumbers[name] { return number }

@@ -20,13 +20,14 @@ package struct Broadcast: Workload {
     [Key("topology", \.topology, .word, "For the workload `broadcast`: which neighbors each node is given.")]
   }
   package var functions: [Function] { self.set.functions }
-  package var finalReads: [Operation] { self.set.finalReads }
+  package var otherFunctions: [Function] { self.set.otherFunctions }
+  package func finalReads(after operations: UInt64) -> [Operation] { self.set.finalReads }
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
     set.operation(number: number, choices: choices)
   }
 
-  package func anomaly(in history: History) -> Anomaly? { set.anomaly(in: history) }
+  package func check(_ history: History) -> WorkloadVerdict { set.check(history) }
 }
 
 /// The neighbors that the nodes of a broadcast are told to use. The names and shapes are those of Maelstrom's option

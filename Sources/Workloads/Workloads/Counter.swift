@@ -22,7 +22,7 @@ package struct Counter: Workload {
   private let isEventual: Bool
 
   package var functions: [Function] { [.addAmount, .readCounter] }
-  package var finalReads: [Operation] { [Operation(.readCounter)] }
+  package func finalReads(after operations: UInt64) -> [Operation] { [Operation(.readCounter)] }
   package var model: (any ConsistencyModel)? { isEventual ? nil : Sum() }
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
@@ -31,7 +31,11 @@ package struct Counter: Workload {
     return Operation(.addAmount, value: .integer(amount))
   }
 
-  package func anomaly(in history: History) -> Anomaly? {
+  package func check(_ history: History) -> WorkloadVerdict {
+    anomaly(in: history).map { .violated($0) } ?? .results(of: history)
+  }
+
+  private func anomaly(in history: History) -> Anomaly? {
     var possible = Amounts()
     var acknowledged = Amounts()
     // For each open read, what it has to contain.

@@ -16,9 +16,14 @@ package struct Echo: Workload {
     Operation(.echo, value: .text("please echo \(number)"))
   }
 
-  package func anomaly(in history: History) -> Anomaly? {
+  package func check(_ history: History) -> WorkloadVerdict {
+    anomaly(in: history).map { .violated($0) } ?? .results(of: history)
+  }
+
+  private func anomaly(in history: History) -> Anomaly? {
     for case (let call, let outcome?) in history.events where outcome.kind == .ok {
-      guard outcome.value != call.operation.value else { continue }
+      // Maelstrom's histories have the whole reply.
+      guard outcome.value?["echo"] ?? outcome.value != call.operation.value else { continue }
       return Anomaly(
         "echo-returns-the-text", call,
         "returned '\(outcome.value ?? .null)' to \(call.client), which had sent '\(call.operation.value ?? .null)'")

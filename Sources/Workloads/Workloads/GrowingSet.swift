@@ -16,18 +16,24 @@ package struct GrowingSet: Workload {
 
   package var name: String { "g-set" }
   package var functions: [Function] { [add, read] }
-  package var finalReads: [Operation] { [Operation(read)] }
+  package var otherFunctions: [Function] { [Function("broadcast", of: "set")] }
+  package func finalReads(after operations: UInt64) -> [Operation] { [Operation(read)] }
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
     choices.draw(for: number, 0, below: 2) == 0 ? Operation(add, value: .integer(Int64(number))) : Operation(read)
   }
 
-  package func anomaly(in history: History) -> Anomaly? {
+  package func check(_ history: History) -> WorkloadVerdict {
+    anomaly(in: history).map { .violated($0) } ?? .results(of: history)
+  }
+
+  private func anomaly(in history: History) -> Anomaly? {
+    let adds = [add] + otherFunctions
     // For each element, its additions that have not certainly failed.
     var additions: [Value: Int] = [:]
     for (call, outcome) in history.events {
       let answer = outcome?.value ?? .null
-      switch (call.operation.function, outcome?.kind) {
+      switch (adds.contains(call.operation.function) ? add : call.operation.function, outcome?.kind) {
       case (add, nil): additions[call.operation.value ?? .null, default: 0] += 1
       case (add, .fail): additions[call.operation.value ?? .null, default: 0] -= 1
       case (read, .ok):

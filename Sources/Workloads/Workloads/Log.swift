@@ -2,18 +2,18 @@ import FaultlineHistories
 import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTelemetry
 
-// A client remembers how far it has read each log. For `poll` and `commit_offsets`, the outcome's `argument` has the offsets
-// that it has sent.
+// A client remembers how far it has read each log, so the values of `poll` and `commit_offsets` are maps from keys to offsets.
 extension Function {
   /// Appends its value to the log of its key, and returns the offset.
-  package static let send = Function("send", of: "log")
-  /// Returns for each key of its value a list of pairs of an offset and a message, from where the client has read before.
-  package static let poll = Function("poll", of: "log")
-  /// Commits what the client has read.
-  package static let commitOffsets = Function("commit_offsets", of: "log")
-  /// Returns the committed offset of each key of its value.
-  package static let listOffsets = Function("list_committed_offsets", of: "log")
+  public static let send = Function("send", of: "log")
+  /// Returns for each key of its value a list of pairs of an offset and a message, from the given offset on.
+  public static let poll = Function("poll", of: "log")
+  /// Commits the offsets.
+  public static let commitOffsets = Function("commit_offsets", of: "log")
+  /// Returns the committed offset of each key in its value, a list.
+  public static let listOffsets = Function("list_committed_offsets", of: "log")
 }
 
 /// Logs in the manner of Kafka. A log has one message at each offset, and offsets can be left out.
@@ -23,7 +23,32 @@ package struct Log: Workload {
   package var name: String { "kafka" }
   package var keys: [Key<Self>] { [Key("keys", \.logs, .keys, "The number of logs.")] }
   package var functions: [Function] { [.send, .poll, .commitOffsets, .listOffsets] }
-  package var finalReads: [Operation] { [Operation(.poll, value: names)] }
+  package func finalReads(after operations: UInt64) -> [Operation] { [Operation(.poll, value: names)] }
+
+  package var otherFunctions: [Function] {
+    (["txn", "assign", "subscribe", "crash", "debug-topic-partitions"] as [StaticText]).map {
+      Function($0, of: "log")
+    }
+  }
+  package var hasPlainReads: Bool { false }
+
+  package func argument(of operation: Operation, remembering memory: [String: Value]) -> Value? {
+    switch operation.function {
+    case .poll:
+      let keys = operation.value?.elements.map(\.description) ?? []
+      return .map(Dictionary(uniqueKeysWithValues: keys.map { ($0, memory[$0] ?? 0) }))
+    case .commitOffsets:
+      return .map(memory.compactMapValues { $0.integer.flatMap { $0 > 0 ? .integer($0 - 1) : nil } })
+    default: return nil
+    }
+  }
+
+  package func remember(_ operation: Operation, _ outcome: Outcome, in memory: inout [String: Value]) {
+    for (key, pairs) in operation.function == .poll ? outcome.value?.members ?? [] : [] {
+      guard let last = pairs.elements.last?.elements.first?.integer else { continue }
+      memory[key] = .integer(max(memory[key]?.integer ?? 0, last == .max ? last : last + 1))
+    }
+  }
 
   private var names: Value { .list((0..<logs.count).map { .text("\($0)") }) }
 
@@ -38,38 +63,66 @@ package struct Log: Workload {
     }
   }
 
-  package func anomaly(in history: History) -> Anomaly? {
+  package func check(_ history: History) -> WorkloadVerdict {
     var logs = KnownLogs()
     for (call, outcome) in history.events {
       guard let outcome else {
         logs.begin(call)
         continue
       }
-      if outcome.kind == .ok, let anomaly = logs.end(call, outcome) { return anomaly }
+      if let anomaly = logs.end(call, outcome) { return .violated(anomaly) }
     }
-    return nil
+    return logs.lostMessage().map { .violated($0) } ?? .results(of: history)
+  }
+}
+
+/// A part of an operation. In Jepsen's histories, each operation is a list of steps: `[:send k [offset message]]` and `[:poll {k pairs}]`.
+private enum LogStep {
+  case send(key: String, message: Value, offset: Int64?)
+  case poll(Value)
+
+  static func steps(of call: Call, _ outcome: Outcome?) -> [LogStep] {
+    let (operation, result) = (call.operation, outcome?.value ?? .null)
+    if let key = operation.key {
+      return [.send(key: "\(key)", message: operation.value ?? .null, offset: result.integer)]
+    }
+    if operation.function == .poll, result.map != nil { return [.poll(result)] }
+    return (outcome == nil ? operation.value ?? .null : result).elements.map(\.elements).compactMap { step in
+      if step.count == 2, step[0] == "poll" { return .poll(step[1]) }
+      guard step.count == 3, step[0] == "send" else { return nil }
+      return .send(key: "\(step[1])", message: step[2].list?.last ?? step[2], offset: step[2].list?.first?.integer)
+    }
   }
 }
 
 /// What the answers so far say about the logs.
 private struct KnownLogs {
   private struct Known {
-    /// The messages that were sent, each with its offset if that is known.
+    /// The messages that were sent and have not failed, each with its offset if that is known.
     var sent: [Value: Int64?] = [:]
     var messages: [Int64: Value] = [:]
     /// The offsets that clients may have asked to commit.
     var committed: Set<Int64> = []
     /// The offsets of acknowledged messages, ascending, each with the number of invocations before its acknowledgment.
-    var acknowledged: [(offset: Int64, after: Int)] = []
+    var acknowledged: [(offset: Int64, after: Int, send: Call)] = []
+    var polled: Set<Int64> = []
+    /// The offsets of which a poll should have returned all messages.
+    var covered: [(offsets: ClosedRange<Int64>, poll: Call)] = []
+    /// The most messages that one poll has returned.
+    var batch = 0
   }
 
   private var logs: [String: Known] = [:]
   private var invocations = 0
+  /// For Jepsen's consumers that were assigned their keys, where each goes on to read.
+  private var positions: [String: [String: Int64]] = [:]
+  /// Jepsen ends a history with polls of everything.
+  private var lastPollOfJepsen: Call?
 
   mutating func begin(_ call: Call) {
     invocations += 1
-    if call.operation.function == .send {
-      logs["\(call.operation.key ?? .null)", default: Known()].sent[call.operation.value ?? .null] = .some(nil)
+    for case .send(let key, let message, _) in LogStep.steps(of: call, nil) where call.outcome?.kind != .fail {
+      logs[key, default: Known()].sent[message] = .some(nil)
     }
     guard call.operation.function == .commitOffsets else { return }
     // If the history does not say which offsets were sent, they can be any that were read.
@@ -83,24 +136,45 @@ private struct KnownLogs {
   }
 
   mutating func end(_ call: Call, _ outcome: Outcome) -> Anomaly? {
-    let answer = outcome.value ?? .null
-    switch call.operation.function {
-    case .send: return acknowledge(call, at: answer.integer ?? 0)
-    case .poll:
-      for (key, pairs) in answer.members {
-        if let anomaly = poll(key, pairs, from: outcome.argument?[key]?.integer, call) { return anomaly }
-      }
-      return nil
-    case .listOffsets: return answer.members.lazy.compactMap { [self] in check($0.value, of: $0.key, call) }.first
-    default: return nil
+    let name = call.operation.function.name
+    // After anything but a successful send or poll, a consumer can be anywhere.
+    if outcome.kind != .ok || !["send", "poll", "txn"].contains(name) {
+      positions[call.client] = name == "assign" || name != "subscribe" && positions[call.client] != nil ? [:] : nil
     }
+    guard outcome.kind == .ok else { return nil }
+    if call.operation.function == .listOffsets {
+      return outcome.value?.members.lazy.compactMap { [self] in check($0.value, of: $0.key, call) }.first
+    }
+    for step in LogStep.steps(of: call, outcome) {
+      switch step {
+      case .send(let key, let message, let offset):
+        guard let offset else { continue }
+        if let anomaly = enter(message, key, offset, call) { return anomaly }
+        let place = firstAcknowledged(in: key, from: offset)
+        logs[key]!.acknowledged.insert((offset, invocations, call), at: place)
+      case .poll(let answer):
+        if outcome.value?.list != nil { lastPollOfJepsen = call }
+        let offsets = outcome.argument?.map?.compactMapValues(\.integer) ?? positions[call.client] ?? [:]
+        for key in Set(offsets.keys).union(answer.members.map(\.key)).sorted() {
+          if let anomaly = poll(key, answer[key] ?? .null, from: offsets[key], call) { return anomaly }
+        }
+      }
+    }
+    return nil
   }
 
-  private mutating func acknowledge(_ call: Call, at offset: Int64) -> Anomaly? {
-    let key = "\(call.operation.key ?? .null)"
-    if let anomaly = enter(call.operation.value ?? .null, key, offset, call) { return anomaly }
-    let place = firstAcknowledged(in: key, from: offset)
-    logs[key]!.acknowledged.insert((offset, invocations), at: place)
+  /// An acknowledged message that no poll has returned, although one should have.
+  func lostMessage() -> Anomaly? {
+    for (key, log) in logs.sorted(by: { $0.key < $1.key }) {
+      for (offset, _, send) in log.acknowledged where !log.polled.contains(offset) {
+        guard let poll = log.covered.first(where: { $0.offsets.contains(offset) })?.poll ?? lastPollOfJepsen else {
+          continue
+        }
+        let words =
+          "never returned message \(log.messages[offset] ?? .null), which it had acknowledged at offset \(offset) of \(key)"
+        return Anomaly("no-message-is-lost", poll, words, besides: [send])
+      }
+    }
     return nil
   }
 
@@ -111,7 +185,9 @@ private struct KnownLogs {
 
   private mutating func enter(_ message: Value, _ key: String, _ offset: Int64, _ call: Call) -> Anomaly? {
     guard let known = logs[key]?.sent[message] else {
-      return Anomaly("nothing-invented", call, "returned message \(message) of \(key), which nobody has sent")
+      return Anomaly(
+        "nothing-invented", call,
+        "returned message \(message) of \(key), which nobody has sent, or whose send has failed")
     }
     if let other = logs[key]!.messages[offset], other != message {
       return Anomaly(
@@ -148,6 +224,15 @@ private struct KnownLogs {
         )
       }
       next = offset == .max ? offset : offset + 1
+      logs[key]!.polled.insert(offset)
+    }
+    guard let next, let log = logs[key].map({ (batch: $0.batch, count: pairs.elements.count) }) else { return nil }
+    positions[call.client]?[key] = next
+    logs[key]!.batch = max(log.batch, log.count)
+    // A server may limit the messages of a poll. A final one that has fewer than another one has reached the end.
+    let isAtEnd = call.isFinal && (log.count == 0 || log.count < log.batch)
+    if let first, isAtEnd || log.count > 0 {
+      logs[key]!.covered.append((first...(isAtEnd ? .max : max(first, next - 1)), call))
     }
     return nil
   }

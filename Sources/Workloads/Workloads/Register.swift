@@ -96,10 +96,10 @@ package struct Register: Workload {
   package var model: (any ConsistencyModel)? { functions.contains(.add) ? Linearizability.Model.set : .kv }
 
   /// A store may promise any consistency, so the scenario says which one it expects.
-  package func anomaly(in history: History) -> Anomaly? { nil }
+  package func check(_ history: History) -> WorkloadVerdict { .held("") }
 
   /// Of more than a thousand keys, the first thousand are read.
-  package var finalReads: [Operation] {
+  package func finalReads(after operations: UInt64) -> [Operation] {
     (0..<min(distribution.count, 1_000)).map { Operation(.get, key: .integer(Int64($0))) }
   }
 

@@ -14,14 +14,18 @@ package struct UniqueIDs: Workload {
 
   package func operation(number: UInt64, choices: Choices) -> Operation { Operation(.generate) }
 
-  package func anomaly(in history: History) -> Anomaly? {
-    var owners: [Value: String] = [:]
+  package func check(_ history: History) -> WorkloadVerdict {
+    anomaly(in: history).map { .violated($0) } ?? .results(of: history, atLeast: 2)
+  }
+
+  private func anomaly(in history: History) -> Anomaly? {
+    var owners: [Value: Call] = [:]
     for case (let call, let outcome?) in history.events where outcome.kind == .ok {
       let identifier = outcome.value ?? .null
-      guard let other = owners.updateValue(call.client, forKey: identifier) else { continue }
+      guard let other = owners.updateValue(call, forKey: identifier) else { continue }
       return Anomaly(
         "identifiers-are-unique", call,
-        "gave \(call.client) the identifier \(identifier), which \(other) had got before")
+        "gave \(call.client) the identifier \(identifier), which \(other.client) had got before", besides: [other])
     }
     return nil
   }

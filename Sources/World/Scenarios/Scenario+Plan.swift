@@ -40,7 +40,8 @@ extension Scenario.WorkloadPlan {
   package func arrivals<Source: RequestSource>(nodes: Int, servers: [String] = [], _ source: (Generator) -> Source)
     -> Arrivals<Source>
   {
-    let generator = Generator(operations.base, hasFinalReads: finalReads != nil, through: servers)
+    let generator = Generator(
+      operations.base, readsAfter: finalReads == nil ? nil : mostOperations, through: servers)
     let pacing: Arrivals<Source>.Pacing =
       switch pacing {
       case .rate(let rate): .rate(milliPerSecond: rate)
@@ -50,7 +51,19 @@ extension Scenario.WorkloadPlan {
       source: source(generator), pacing: pacing, start: start, stop: stop, targets: nodes..<(nodes + clients))
     workload.only = only
     // Clients that run a process for each operation cannot begin all of them at once.
-    workload.finalReads = generator.finalReads.indices.map { (finalReads ?? stop) + .milliseconds(10 * Int64($0)) }
+    let interval = readingTime.map { $0 / Int64(max(1, generator.finalReads.count)) } ?? .milliseconds(10)
+    workload.finalReads = generator.finalReads.indices.map { (finalReads ?? stop) + interval * Int64($0) }
     return workload
+  }
+
+  /// A bound for the numbers of the operations. It assumes that a client does not make more than one in a millisecond.
+  private var mostOperations: UInt64 {
+    let seconds = (stop - start).seconds
+    let expected =
+      switch pacing {
+      case .rate(let rate): Double(rate) / 1_000 * seconds
+      case .think(let time, let inFlight): Double(clients * inFlight) * (seconds / max(time.seconds, 0.001) + 1)
+      }
+    return UInt64(min(expected + 5 * expected.squareRoot() + 10, 10_000_000))
   }
 }

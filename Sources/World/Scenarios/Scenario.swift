@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineRPC
@@ -155,6 +156,8 @@ package struct Scenario: Hashable, Sendable {
     package var stop: Instant
     /// When clients begin to read everything; nil if they do not.
     package var finalReads: Instant?
+    /// The time over which the final reads are spread; nil if one begins every 10 ms.
+    package var readingTime: Nanoseconds?
     /// The numbers of the operations that are invoked, in ascending order; nil for all.
     package var only: [UInt64]?
 
@@ -176,6 +179,11 @@ package struct Scenario: Hashable, Sendable {
     }
 
     package var isGenerated: Bool { operations.base.isGenerated }
+
+    /// Lets the final reads of a workload that needs them take half of the time that is left.
+    package mutating func spreadFinalReads(until end: Instant) {
+      readingTime = operations.base.needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
+    }
   }
 
   /// The default limit for the linearizability check, in search steps.
@@ -199,6 +207,10 @@ package struct Scenario: Hashable, Sendable {
     case readYourWrites, monotonicReads, monotonicWrites
     /// Each read returns the value that results from applying the log up to the index of the read.
     case committedReads
+    /// The clients' transactions satisfy a model, or do not have an anomaly.
+    case isolation(Isolation.Demand)
+    /// All servers give the same answers to the final reads.
+    case equalReplicas
     /// After the last heal, the group serves these operations again within this time. For `all`, that means both reads
     /// and writes, if clients request them. Reads that a single server can answer alone do not count.
     case recovers(within: Nanoseconds, of: Operations = .all)
@@ -211,6 +223,9 @@ package struct Scenario: Hashable, Sendable {
     case measure(MeasureBound)
     /// Each of these events occurs in at least one run of a sweep. Single runs are not checked for it.
     case sometimes([Mark])
+
+    /// nil unless it is about transactions.
+    package var demand: Isolation.Demand? { if case .isolation(let demand) = self { demand } else { nil } }
   }
 
   /// All events that at least one run of a sweep must meet.

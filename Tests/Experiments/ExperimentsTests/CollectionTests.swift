@@ -56,7 +56,7 @@ struct CollectionTests {
     #expect(result.findings[0].outcome == .held, "\(result.findings)")
     let model = operation == "add" ? Linearizability.Model.set : .kv
     let history = try HistoryLines.lines(result.recording).withUnsafeBufferPointer { bytes throws(HistoryError) in
-      try JSONHistory.read(bytes, file: "history.jsonl", .store(model))
+      try History(HistoryReader(bytes, file: "history.jsonl"), .store(model))
     }
     #expect(history.operations.count > 400)
     guard case .linearizable = Linearizability(model).check(history) else {

@@ -53,6 +53,44 @@ struct Store: Node {
   }
 }
 
+/// Grants one lock, with tokens that count its holders.
+struct Locksmith: Node {
+  enum Message: Codable, Sendable { case acquire(Int64?), release(Int64?), granted(Int64), refused, released }
+
+  /// Whether a release that has no token frees the lock too.
+  let isCareless: Bool
+  var token: Int64 = 0
+  var isHeld = false
+
+  static var client: Client<Message>? {
+    Client([.acquire, .release]) { operation in
+      operation.function == .acquire ? .acquire(operation.value?.integer) : .release(operation.value?.integer)
+    } outcome: { reply in
+      if case .granted(let token) = reply {
+        .ok(.integer(token))
+      } else if case .refused = reply {
+        .failed("taken")
+      } else {
+        .ok()
+      }
+    }
+  }
+
+  mutating func receive(_ message: Message, from peer: Peer, _ context: inout Context<Self>) {
+    switch message {
+    case .acquire(let own) where isHeld: context.send(own == token ? .granted(token) : .refused, to: peer)
+    case .acquire:
+      token += 1
+      isHeld = true
+      context.send(.granted(token), to: peer)
+    case .release(let own):
+      if own == token || isCareless { isHeld = false }
+      context.send(.released, to: peer)
+    default: break
+    }
+  }
+}
+
 @Suite("Workloads for a user's nodes")
 struct ClientTests {
   /// Returns what has failed; nil if nothing has.
@@ -72,6 +110,15 @@ struct ClientTests {
     cluster.set("faults", "[{at: 2s, for: 500ms, crash: n2}]")
     let failure = await Self.failure(of: cluster)
     #expect(isDurable ? failure == nil : failure?.contains("identifiers-are-unique") == true, "\(failure ?? "")")
+  }
+
+  @Test(
+    "A client remembers its token, so a lock that anyone can release has two holders", arguments: [true, false])
+  func lock(isCareless: Bool) async {
+    let cluster = Cluster(nodes: 1) { _ in Locksmith(isCareless: isCareless) }
+    cluster.set("workload", "{type: lock, clients: 3, think: 20ms}")
+    let failure = await Self.failure(of: cluster)
+    #expect(isCareless ? failure?.contains("one-holder-at-a-time") == true : failure == nil, "\(failure ?? "")")
   }
 
   @Test("One node is linearizable, and three with copies are not", arguments: [1, 3])

@@ -184,3 +184,19 @@ struct FileSystemTests {
     #expect(known.count < 60)
   }
 }
+
+@Suite("One model of storage")
+struct StorageModelTests {
+  @Test(
+    "The records of simulated programs lose the same sets of sectors as the files of real ones do under `posix`")
+  func sameSectors() {
+    var folder = Folder(.posix, ["f": ""])
+    folder.write(String(repeating: "x", count: 3 * 512), to: "f")
+    let ofFiles = folder.states.map { state in state.dropFirst(2).enumerated().filter { $1 == "x" }.map(\.offset) }
+    let ofRecords = (0..<UInt64(8)).map { bits in
+      var rule = CrashRule<Int>(sectorSize: FileSystem.sectorSize) { bits >> ($0 - 1) & 1 == 1 }
+      return rule.survivingParts(of: 0..<3 * 512, in: 0).map { $0.lowerBound / 512 }
+    }
+    #expect(Set(ofFiles) == Set(ofRecords) && Set(ofRecords).count == 8)
+  }
+}

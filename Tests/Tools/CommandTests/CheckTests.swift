@@ -45,6 +45,27 @@ struct CheckTests {
     #expect(try Self.check("{", "h.jsonl", "--guarantee", "hope").status == 64)
   }
 
+  @Test("Transactions are recognized, checked against the given models, and drawn")
+  func transactions() throws {
+    let skew = """
+      {:process 0, :type :ok, :value [[:r :a []] [:append :b 1]]}
+      {:process 1, :type :ok, :value [[:r :b []] [:append :a 1]]}
+      """
+    let allowed = try Self.check(skew, "h.edn", "--guarantee", "snapshot-isolation")
+    #expect(
+      allowed.status == 0 && allowed.output.contains("found G2-item, which rules out repeatable-read"), "\(allowed)"
+    )
+    #expect(try Self.check(skew, "h.edn", "--guarantee", "read-your-writes").status == 64)
+    try Tool.within { (folder: String) throws -> Void in
+      let answer = try Self.check(skew, "h.edn", "--report", "\(folder)/page.html")
+      #expect(
+        answer.status == 1 && answer.output.contains("T0 → T1 (rw): T0 missed 1 in key a, which T1 appended"),
+        "\(answer)")
+      let page = try String(contentsOfFile: "\(folder)/page.html", encoding: .utf8)
+      #expect(page.contains("<svg") && page.contains("T1 missed 1 in key b, which T0 appended"))
+    }
+  }
+
   @Test("A history without completed reads is inconclusive")
   func nothingToCheck() throws {
     let failed = Self.stale.replacing(":ok", with: ":fail")

@@ -50,6 +50,11 @@ struct DocumentTests {
     for block in blocks { #expect(code.contains { $0.contains(block) }, "\(block)") }
   }
 
+  @Test("The client that the documentation shows is the one that a scenario runs")
+  func client() throws {
+    #expect(try Self.text("docs/clients.md").contains(Self.text("scenarios/servers/workloads/lists.py")))
+  }
+
   @Test(
     "Every public declaration of the library has a comment",
     arguments: ["Library/Faultline", "Library/Testing", "Live/Live"])

@@ -5,19 +5,17 @@ import Testing
 @Suite("Imported histories")
 struct HistoryReadingTests {
   static func read(
-    _ text: String, _ model: Linearizability.Model = .kv, edn: Bool = false, initial: Value = .null
+    _ text: String, _ model: Linearizability.Model = .kv, initial: Value = .null
   ) throws -> History {
     try Array(text.utf8).withUnsafeBufferPointer { bytes throws(HistoryError) in
-      edn
-        ? try EDNHistory.read(bytes, file: "h", .store(model), initial: initial)
-        : try JSONHistory.read(bytes, file: "h", .store(model), initial: initial)
+      try History(HistoryReader(bytes, file: "h"), .store(model), initial: initial)
     }
   }
 
   static func verdict(
-    _ text: String, _ model: Linearizability.Model, edn: Bool = true, initial: Value = .null
+    _ text: String, _ model: Linearizability.Model, initial: Value = .null
   ) throws -> Bool? {
-    switch Linearizability(model).check(try read(text, model, edn: edn, initial: initial)) {
+    switch Linearizability(model).check(try read(text, model, initial: initial)) {
     case .linearizable: true
     case .violated, .unexplained: false
     case .inconclusive: nil
@@ -84,7 +82,7 @@ struct HistoryReadingTests {
       {"process":"a","type":"invoke","op":"get","key":"k","time_ns":5}
       {"process":"a","type":"ok","op":"get","value":\(read),"time_ns":6}
       """
-    #expect(try Self.verdict(text, .kv, edn: false) == isRight)
+    #expect(try Self.verdict(text, .kv) == isRight)
   }
 
   @Test("Lines with equal times may be in any order, except those of the same client")
@@ -102,17 +100,17 @@ struct HistoryReadingTests {
     let last = [line("b", "ok", "get", 1, "null", 9)]
     for lines in [first + together + last, first + together.reversed() + last] {
       // The read began when the write ended: they are concurrent.
-      #expect(try Self.verdict(lines.joined(separator: "\n"), .kv, edn: false) == true)
+      #expect(try Self.verdict(lines.joined(separator: "\n"), .kv) == true)
     }
     let own =
       first + [line("a", "ok", "put", 0, "null", 5), line("a", "invoke", "get", 1, "null", 5)]
       + [line("a", "ok", "get", 1, "null", 9)]
-    #expect(try Self.verdict(own.joined(separator: "\n"), .kv, edn: false) == false)
+    #expect(try Self.verdict(own.joined(separator: "\n"), .kv) == false)
     // The client invoked the read before its write was acknowledged: the two are concurrent.
     let overlapping =
       first + [line("a", "invoke", "get", 1, "null", 5), line("a", "ok", "put", 0, "null", 5)]
       + [line("a", "ok", "get", 1, "null", 9)]
-    #expect(try Self.verdict(overlapping.joined(separator: "\n"), .kv, edn: false) == true)
+    #expect(try Self.verdict(overlapping.joined(separator: "\n"), .kv) == true)
   }
 
   @Test("In Jepsen histories the order of lines counts, not their times", arguments: [("1", false), ("2", true)])
@@ -135,7 +133,7 @@ struct HistoryReadingTests {
     ])
   func initialValue(_ read: String, _ initial: String, _ isRight: Bool) throws {
     let text = "{:process 0 :type :invoke :f :read :value nil} {:process 0 :type :ok :f :read :value \(read)}"
-    #expect(try Self.verdict(text, .register, initial: #require(EDNHistory.value(initial))) == isRight)
+    #expect(try Self.verdict(text, .register, initial: #require(Value(typed: initial))) == isRight)
   }
 
   static func lines(_ events: [(type: String, op: String, value: String)]) -> String {
@@ -155,7 +153,7 @@ struct HistoryReadingTests {
     let text = Self.lines([
       ("invoke", "put", written), ("ok", "put", "null"), ("invoke", "get", "null"), ("ok", "get", read),
     ])
-    #expect(try Self.verdict(text, .kv, edn: false) == isRight)
+    #expect(try Self.verdict(text, .kv) == isRight)
   }
 
   @Test(
@@ -211,8 +209,8 @@ struct HistoryReadingTests {
       {"type":"invoke","process":1,"op":"read"}
       {"type":"ok","process":1,"op":"read","value":[1]}
       """
-    #expect(try Self.verdict(text, .set, edn: false) == true)
-    #expect(try Self.verdict(text.replacing("[1]}", with: "[]}"), .set, edn: false) == false)
+    #expect(try Self.verdict(text, .set) == true)
+    #expect(try Self.verdict(text.replacing("[1]}", with: "[]}"), .set) == false)
   }
 
   @Test("A response at the greatest possible time counts as a response")
@@ -221,7 +219,24 @@ struct HistoryReadingTests {
       {"type":"invoke","process":1,"op":"get","time_ns":5,"key":"k"}
       {"type":"ok","process":1,"op":"get","time_ns":9223372036854775807,"key":"k","value":"never written"}
       """
-    #expect(try Self.verdict(text, .kv, edn: false) == false)
+    #expect(try Self.verdict(text, .kv) == false)
+  }
+
+  @Test(
+    "A stale read is found in each form that other tools write",
+    arguments: [
+      "INFO  jepsen.util - 0\t:invoke\t:write\t1\nINFO  jepsen.core - Worker 3 starting\n0 :ok :write 1\n:nemesis :info :start nil\n0 :ok :read X",
+      #"[{"type":"invoke","f":"write","value":1,"process":0,"time":9,"index":0},{"type":"ok","f":"write","process":0,"time":2,"index":1},"#
+        + #"{"type":"info","f":"kill","process":"nemesis"},{"type":"ok","f":"read","value":X,"process":0}]"#,
+      "({:type :invoke :f :write :value 1} {:type :ok :f :write :value 1} {:type :invoke :f :read} {:type :ok :f :read :value X})",
+      "{:process 0 :type :ok :f :write :value 1} {:process 0 :type :ok :f :read :value X}",
+      "#jepsen.history.Op{:process 0 :type :ok :f :write :value 1 :time -1}\n"
+        + "{:process :nemesis :type :info :f :clock :value {\"n1\" 1/2, :a \\], :b ##Inf, :c #object[x 0x1f \"y\nz\"], :d ->e}}\n"
+        + "#jepsen.history.Op{:process 0 :type :ok :f :read :value X}",
+    ])
+  func forms(_ text: String) throws {
+    #expect(try Self.verdict(text.replacing("X", with: "1"), .register) == true)
+    #expect(try Self.verdict(text.replacing("X", with: "null"), .register) == false)
   }
 
   @Test("An explanation names the lines and Jepsen's `:index` of an operation")
@@ -236,7 +251,7 @@ struct HistoryReadingTests {
       """
     guard
       case .violated(let explanation) = Linearizability(Linearizability.Model.register).check(
-        try Self.read(text, .register, edn: true))
+        try Self.read(text, .register))
     else {
       Issue.record("a read of what nobody wrote is legal")
       return
@@ -247,18 +262,19 @@ struct HistoryReadingTests {
   }
 
   static let hostile: [(String, Bool, String)] = [
-    ("", false, "h:1:1: the file is empty; expected a history, a JSON object a line"),
-    ("{", false, "h:1:2: found the end of the file; expected '\"'"),
-    ("[1]", false, "h:1:1: found '['; expected '{'"),
-    ("{\"type\":\"ok\"}", false, "h:1:1: this line has no key 'process'; it is required"),
+    ("", false, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
+    ("{", false, "h:1:1: this map does not end; expected '}'"),
+    ("[1]", false, "h:1:2: found '1'; expected an event such as {:type :invoke, :f :read, …}"),
+    ("{\"process\":1}", false, "h:1:1: this event has no 'type'; it is required"),
+    ("JEPSEN\u{0}", true, "h:1:1: found Jepsen's binary format; expected the file history.edn of the same test"),
     ("{\"type\":\"done\",\"process\":1}", false, "h:1:9: found the type done; expected invoke, ok, fail or info"),
     (
-      "{\"type\":\"ok\",\"process\":1,\"op\":\"get\"}", false,
-      "h:1:1: process 1 ends and has not begun; expected its invocation first"
+      "{\"type\":\"ok\",\"operation\":1,\"op\":\"get\",\"key\":1}", false,
+      "h:1:1: operation 1 ends and has not begun; expected its invocation first"
     ),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"add\",\"value\":1}", false,
-      "h:1:1: found the operation 'add'; expected one of read, write, append, delete, cas for the model kv"
+      "h:1:1: found the operation 'add'; expected one of read, write, cas, delete, append for the model kv"
     ),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"get\"}", false,
@@ -287,17 +303,23 @@ struct HistoryReadingTests {
       "h:2:1: process 0 ends with the key 2; expected 1, with which it began"
     ),
     ("{:type :invoke", true, "h:1:1: this map does not end; expected '}'"),
-    ("[{:process 0, :type :invoke, :f :read}", true, "h:1:1: this vector does not end; expected ']'"),
-    ("42", true, "h:1:1: found no map; expected an operation such as {:type :invoke, :f :read, …}"),
-    ("{:type :invoke :process 0}", true, "h:1:1: this operation has no :f; it is required"),
+    ("[{:process 0, :type :invoke, :f :read}", true, "h:1:1: this list does not end; expected ']'"),
+    ("42", true, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
+    (
+      "{:type :invoke :process 0}", true,
+      "h:1:1: found no operation in 'f'; expected one of read, write for the model register"
+    ),
     ("{:type}", true, "h:1:7: found '}' after 'type'; expected its value"),
-    ("{:process 0 :type :invoke :f :read :time 1.5}", true, "h:1:1: found the :time 1.5; expected nanoseconds"),
+    (
+      "{:process 0 :type :invoke :f :read :time 1.5}", true,
+      "h:1:42: time: found 1.5; expected a whole number from 0"
+    ),
   ]
 
   @Test("An invalid history is rejected with its position and a precise message", arguments: hostile)
   func refused(_ text: String, _ edn: Bool, _ message: String) {
     do {
-      _ = try Self.read(text, edn ? .register : .kv, edn: edn)
+      _ = try Self.read(text, edn ? .register : .kv)
       Issue.record("'\(text)' was read")
     } catch {
       #expect("\(error)" == message)
@@ -314,17 +336,15 @@ struct HistoryReadingTests {
       [{:process 0, :type :invoke, :f :cas, :value #jepsen/tuple [1 [2 #{3 "x\\n"}]], :time 1N} #_ {:a b} ; c
        {:process 0, :type :info, :f :cas, :value nil, :time 2}]
       """
-    for (whole, isEDN) in [(text, false), (edn, true)] {
+    for whole in [text, edn] {
       let bytes = Array(whole.utf8)
-      _ = try Self.read(whole, .casRegister, edn: isEDN)
+      _ = try Self.read(whole, .casRegister)
       for position in bytes.indices {
         for change in [nil, 0, UInt8(ascii: "}"), UInt8(ascii: "\""), UInt8(ascii: "["), 0xFF] as [UInt8?] {
           var other = change == nil ? Array(bytes[..<position]) : bytes
           if let change { other[position] = change }
           _ = try? other.withUnsafeBufferPointer { bytes throws(HistoryError) in
-            isEDN
-              ? try EDNHistory.read(bytes, file: "h", .store(.casRegister))
-              : try JSONHistory.read(bytes, file: "h", .store(.casRegister))
+            try History(HistoryReader(bytes, file: "h"), .store(.casRegister))
           }
         }
       }

@@ -71,8 +71,8 @@ struct LinearizabilityExplanationTests {
           """
           c2 read 1, but 1 was already overwritten by 2; the only possible value was 2.
           3 of the 6 operations prove it:
-            c1: wrote = 1 (operation 1, from 1.00 ms to 2.00 ms)
-            c1: wrote = 2 (operation 2, from 3.00 ms to 4.00 ms)
+            c1: wrote 1 (operation 1, from 1.00 ms to 2.00 ms)
+            c1: wrote 2 (operation 2, from 3.00 ms to 4.00 ms)
             c2: read and got 1 (operation 3, from 5.00 ms to 7.00 ms)
           """))
     #expect(explanation.order.map(\.number) == [1, 2])

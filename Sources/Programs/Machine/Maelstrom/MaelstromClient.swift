@@ -42,6 +42,8 @@ final class MaelstromClient: HostRole {
     Request(.poll, "poll", result: ("msgs", .map)),
     Request(.commitOffsets, "commit_offsets"),
     Request(.listOffsets, "list_committed_offsets", argument: "keys", result: ("offsets", .map)),
+    Request(.listTransaction, "txn", argument: "txn", result: ("txn", .list)),
+    Request(.registerTransaction, "txn", argument: "txn", result: ("txn", .list)),
   ]
 
   static let functions = requests.map(\.function)
@@ -79,8 +81,8 @@ final class MaelstromClient: HostRole {
   private var calls: [Call] = []
   /// nil before the first step.
   private var watchAt: Instant?
-  /// For each log, where the client goes on to read it: under nil for its operations, and under a node for that node's copy.
-  private var offsets: [Int?: [String: Int64]] = [:]
+  /// Where the client goes on to read the logs: under nil for its operations, and under a node for that node's copy.
+  private var memories: [Int?: ClientMemory] = [:]
   // What the last message has brought.
   private(set) var reading: Reading?
   private(set) var problem: String?
@@ -121,7 +123,7 @@ final class MaelstromClient: HostRole {
     var body: [String: Value] = ["type": .text(request.type), "msg_id": .integer(lastCall)]
     body["key"] = operation.key
     body["from"] = operation.expected
-    body["offsets"] = offsets(for: operation, read: offsets[id == nil ? node : nil] ?? [:])
+    body["offsets"] = memories[id == nil ? node : nil, default: plan.memory].argument(of: operation)
     if let argument = request.argument { body[argument] = operation.value }
     calls.append(
       Call(
@@ -129,16 +131,6 @@ final class MaelstromClient: HostRole {
         offsets: body["offsets"]))
     host.send(
       LineMessage(.request, from: host.name, to: plan.names[node], body), to: Endpoint(NodeID(UInt32(node))))
-  }
-
-  private func offsets(for operation: Operation, read: [String: Int64]) -> Value? {
-    switch operation.function {
-    case .poll:
-      let keys = operation.value?.elements.map(\.description) ?? []
-      return .map(Dictionary(uniqueKeysWithValues: keys.map { ($0, .integer(read[$0] ?? 0)) }))
-    case .commitOffsets: return .map(read.filter { $0.value > 0 }.mapValues { .integer($0 - 1) })
-    default: return nil
-    }
   }
 
   // MARK: Replies
@@ -164,11 +156,7 @@ final class MaelstromClient: HostRole {
     if let value, plan.watchingReads.contains(where: { $0.function == call.request.function }) {
       reading = Reading(value: value, askedAt: call.sentAt)
     }
-    for (key, pairs) in call.request.function == .poll ? value?.members ?? [] : [] {
-      guard let last = pairs.elements.last?.elements.first?.integer else { continue }
-      let reader = call.id == nil ? call.node : nil
-      offsets[reader, default: [:]][key] = max(offsets[reader]?[key] ?? 0, last == .max ? last : last + 1)
-    }
+    memories[call.id == nil ? call.node : nil, default: plan.memory].remember(call.operation, .ok(value))
     end(call, .ok(value), on: host)
   }
 
@@ -185,7 +173,7 @@ final class MaelstromClient: HostRole {
     if function == .get, code == 20 { return .ok(.null) }
     // The node has compared, and found another value.
     if function == .cas, code == 20 || code == 22 { return .mismatch }
-    let error = "\(code)" + (body["text"]?.text.map { " \($0)" } ?? "")
+    let error = (code == 30 ? "conflict: " : "") + "\(code)" + (body["text"]?.text.map { " \($0)" } ?? "")
     return definiteErrors.contains(code) ? .failed(error) : .unknown(error)
   }
 

@@ -17,6 +17,8 @@ final class MaelstromPlan: Sendable {
   /// The reads with which clients watch changes spread; empty unless each node has a copy of the same data.
   let watchingReads: [Operation]
   let isCounter: Bool
+  /// That of a client that has just started.
+  let memory: ClientMemory
   private let numbers: [String: UInt32]
 
   init(_ scenario: Scenario) {
@@ -26,7 +28,8 @@ final class MaelstromPlan: Sendable {
     clients = scenario.workload?.clients ?? 0
     timeout = scenario.workload?.timeout ?? .seconds(1)
     topology = (workload as? Broadcast)?.topology
-    watchingReads = workload is Register ? [] : workload?.finalReads ?? []
+    watchingReads = workload is Register || workload?.needsFinalReads == true ? [] : workload?.finalReads ?? []
+    memory = ClientMemory(workload ?? Register())
     isCounter = workload is Counter
     numbers = Dictionary(uniqueKeysWithValues: names.enumerated().map { ($1, UInt32($0)) })
   }

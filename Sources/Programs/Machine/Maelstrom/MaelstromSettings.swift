@@ -40,7 +40,9 @@ extension MaelstromSettings: ProcessSettings {
   // the names.
   package static let about = ProgramDescription(
     "external", section: "program", messageKinds: LineMessage.kinds.map { "\($0)" },
-    client: ClientDescription(MaelstromClient.functions), services: MaelstromService.Kind.allCases.map(\.rawValue),
+    client: ClientDescription(
+      MaelstromClient.functions, aliases: ["txn-list-append": "list-append", "txn-rw-register": "rw-register"]),
+    services: MaelstromService.Kind.allCases.map(\.rawValue),
     firstNodeNumber: 0, measures: [.spreadTime, .messagesPerOperation])
 
   package static func keys(_ nodes: [String]) -> Section<MaelstromSettings> {

@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
@@ -16,7 +17,7 @@ final class ReportingClient: HostRole {
   private struct Unexpected: Error { let expected: String }
 
   private static let functions: [String: Function] = [
-    "read": .get, "write": .put, "cas": .cas, "delete": .delete, "append": .append,
+    "read": .get, "write": .put, "cas": .cas, "delete": .delete, "append": .append, "txn": .listTransaction,
   ]
 
   private let settings: ServerSettings
@@ -48,17 +49,22 @@ final class ReportingClient: HostRole {
     for line in process.takeText() {
       try host.log(line)
       guard line.hasPrefix("{") else { continue }
-      do { try take(line, on: host) } catch {
+      let json = Value(line: line)
+      try ClientAssertion.check(json)
+      do { try take(json, on: host) } catch {
         throw ProcessFailure(
           violating: "history-is-valid", "wrote '\(line.prefix(200))'; expected \(error.expected)")
       }
     }
-    for line in process.takeErrors() { try host.log("(standard error) \(line)") }
-    if let end = process.end, end != .exited(0) { throw host.failure(after: end, of: process) }
+    let errors = process.takeErrors()
+    for line in errors { try host.log("(standard error) \(line)") }
+    guard let end = process.end, end != .exited(0) else { return }
+    try ClientAssertion.check(lastError: errors.last)
+    throw host.failure(after: end, of: process)
   }
 
-  private func take(_ line: String, on host: MachineHost) throws(Unexpected) {
-    guard let json = try? Value(json: Array(line.utf8)), let type = json["type"]?.text else {
+  private func take(_ json: Value?, on host: MachineHost) throws(Unexpected) {
+    guard let json, let type = json["type"]?.text else {
       throw Unexpected(expected: "a JSON object with a `type`")
     }
     let thread = json["process"]
@@ -76,7 +82,7 @@ final class ReportingClient: HostRole {
     guard let (request, function) = open.removeValue(forKey: thread) else {
       throw Unexpected(expected: "a line of the type invoke before it")
     }
-    let hasResult = kind == .ok && function == .get
+    let hasResult = kind == .ok && (function == .get || function == .listTransaction)
     guard !hasResult || json["value"] != nil else {
       throw Unexpected(expected: "the `value` that was read, or null")
     }
@@ -91,9 +97,9 @@ final class ReportingClient: HostRole {
 
   private static func operation(_ json: Value) throws(Unexpected) -> Operation {
     guard let function = json["f"]?.text.flatMap({ functions[$0] }) else {
-      throw Unexpected(expected: "read, write, cas, delete or append in `f`")
+      throw Unexpected(expected: "read, write, cas, delete, append or txn in `f`")
     }
-    var operation = Operation(function, key: json["key"] ?? .null)
+    var operation = Operation(function, key: function == .listTransaction ? nil : json["key"] ?? .null)
     operation.server = json["server"]?.description
     operation.thread = json["process"]
     if function == .cas {
@@ -102,7 +108,7 @@ final class ReportingClient: HostRole {
       }
       operation.expected = value(pair[0])
       operation.value = value(pair[1])
-    } else if function == .put || function == .append {
+    } else if function != .get, function != .delete {
       guard let written = json["value"] else { throw Unexpected(expected: "a `value`") }
       operation.value = value(written)
     }

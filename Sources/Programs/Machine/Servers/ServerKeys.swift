@@ -98,7 +98,13 @@ extension ServerSettings.Program.Leadership {
 extension ServerSettings.Client {
   fileprivate static func keys(_ nodes: [String]) -> Section<Self> {
     Section("What the clients of the `workload` run.", Self()) {
-      Key("servers", \.servers, .names(nodes), "The nodes of which `${server}` is a random one.").otherwise("all")
+      Key("servers", \.servers, .names(nodes), "The nodes that clients ask.").otherwise("all")
+      Key("ready", \.ready, .word, "A client that comes with Faultline, such as `etcd`, `postgres` or `redis`.")
+        .page("clients.md")
+      Key("options", \.options, .texts, "The options of a ready client: `{isolation: read committed}`.").otherwise(
+        "none"
+      )
+      .written { !$0.options.isEmpty }
       OperationCommand.purposes.map { kind, what in
         let keys = OperationCommand.keys(kind, what, nodes)
         let key = Key<Self>("\(kind.name)", \.operations[kind], keys.format, keys.explanation).otherwise("none")
@@ -107,7 +113,22 @@ extension ServerSettings.Client {
       }
       Key(
         "command", \.command, Placeholders(nodes: nodes).command,
-        "For the workload `own`: a program that runs on each client, and writes its history to standard output.")
+        "A program that runs on each client. It reads operations and writes their outcomes, or with the workload `own` writes its history."
+      ).page("clients.md")
+    } check: { client, fields throws(ScenarioError) in
+      if client.ready != nil,
+        let other = (["command"] + OperationCommand.functions.map { "\($0.name)" }).compactMap(fields.optional)
+          .first
+      {
+        throw other.keyError("a ready client needs no command; remove one of the two")
+      }
+      let known = client.ready?.options ?? []
+      guard let name = client.options.keys.sorted().first(where: { !known.contains($0) }),
+        let options = fields.optional("options")
+      else { return }
+      throw (options.inner(name) ?? options).keyError(
+        known.isEmpty
+          ? "only a ready client has options" : "the client has no such option; expected \(alternatives(known))")
     }
   }
 }

@@ -32,13 +32,14 @@ package struct ServerSettings: Hashable, Sendable {
     ///
     /// - Parameter more: the values of further placeholders.
     func launch(
-      _ command: ServerCommand, number: UInt64, _ more: [String: String] = [:], mergesOutput: Bool,
+      _ command: ServerCommand, number: UInt64, _ more: [String: String] = [:], hasInput: Bool = false,
+      mergesOutput: Bool,
       on host: MachineHost
     ) throws -> any HostedProcess {
       let whole = ProcessCommand(
         command.words.map { host.expand($0, more) }, environment: wholeEnvironment.mapValues { host.expand($0) },
         shufflesThreads: shufflesThreads)
-      return try host.launch(whole, number: number, hasInput: false, mergesOutput: mergesOutput)
+      return try host.launch(whole, number: number, hasInput: hasInput, mergesOutput: mergesOutput)
     }
   }
 
@@ -46,6 +47,11 @@ package struct ServerSettings: Hashable, Sendable {
     var servers: [String]?
     var operations: [Function: OperationCommand] = [:]
     var command: ServerCommand?
+    var ready: ReadyClient?
+    var options: [String: String] = [:]
+
+    /// Whether generated operations go to one program that stays alive.
+    var staysAlive: Bool { ready != nil || command != nil && operations.isEmpty }
   }
 
   let nodes: [String]
@@ -63,7 +69,9 @@ package struct ServerSettings: Hashable, Sendable {
 extension ServerSettings: ProcessSettings {
   package static let about = ProgramDescription(
     "server", roles: [.init("leader", tag: "leader"), .init("followers", tag: "follower", selectsAll: true)],
-    client: ClientDescription(OperationCommand.functions, aliases: ["commands": "register"], chooses: true))
+    client: ClientDescription(
+      AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
+      chooses: true))
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
   /// Each host is a set of real processes.
@@ -122,9 +130,21 @@ extension ServerSettings: ProcessSettings {
       throw (field.inner("type") ?? field).error(
         "the clients have no program; expected cluster.server.client.command")
     }
+    if let ready = client.ready, !ready.canRun(plan.operations.base) {
+      let others = AnyWorkload.all.filter { $0.isGenerated && ready.canRun($0) }.map { $0.name }
+      throw (field.inner("mix") ?? field.inner("type") ?? field).error(
+        "the ready client '\(ready.rawValue)' does not have these operations; expected those of \(alternatives(others))"
+      )
+    }
+    guard !client.staysAlive else { return }
     let needed =
       plan.operations.base.functions
       + (plan.finalReads == nil ? [] : plan.operations.base.finalReads.map(\.function))
+    guard needed.allSatisfy(OperationCommand.functions.contains) else {
+      throw (field.inner("type") ?? field).error(
+        "this workload needs a client that stays alive; expected cluster.server.client.ready or cluster.server.client.command"
+      )
+    }
     guard let name = needed.first(where: { client.operations[$0] == nil })?.name else { return }
     let other = plan.operations.base is Register ? ", or a `mix` without it" : ""
     throw (field.inner("mix") ?? field).error(
@@ -149,7 +169,9 @@ extension ServerSettings: ProcessSettings {
     let image = image("", hosts: [])
     if let path = image.missingMount { return "\(path) does not exist, and the hosts are to read it" }
     let programs = nodes.indices.map { own[$0] ?? program } + variants
-    let clients = [client.command] + OperationCommand.functions.map { client.operations[$0]?.command }
+    let clients =
+      [client.command, client.ready?.command([:])]
+      + OperationCommand.functions.map { client.operations[$0]?.command }
     for (command, program) in programs.flatMap({ [($0.setup, $0), ($0.command, $0)] })
       + clients.map({ ($0, program) })
     {
@@ -182,18 +204,22 @@ extension ServerSettings: ProcessSettings {
       guard index >= nodes.count, let workload = scenario.workload else {
         return ServerNode(variant ?? own[index] ?? program)
       }
-      return workload.isGenerated ? CommandClient(self, workload) : ReportingClient(self, workload)
+      guard workload.isGenerated else { return ReportingClient(self, workload) }
+      return client.staysAlive
+        ? LineClient(self, workload, number: index - nodes.count) : CommandClient(self, workload)
     }
   }
 
   private func arrivals(of workload: Scenario.WorkloadPlan) -> Arrivals<Generator> {
     let servers = client.servers ?? nodes
     var arrivals = workload.arrivals(nodes: nodes.count, servers: servers) { $0 }
+    let isStore = workload.operations.base is Register
     arrivals.source.adapt = { operation, number, choices in
+      if isStore { operation.key = operation.key.map { .text("k\($0)") } }
+      guard !client.staysAlive else { return }
       let chosen = choices.choose(.clientServer, Entities(number), 0, below: UInt64(servers.count))
       let isUsed = client.operations[operation.function]?.command.line.contains("${server}") ?? false
       operation.server = isUsed ? operation.server ?? servers[Int(chosen)] : nil
-      operation.key = operation.key.map { .text("k\($0)") }
     }
     return arrivals
   }

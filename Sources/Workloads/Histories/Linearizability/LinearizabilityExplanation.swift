@@ -4,6 +4,8 @@ import FaultlinePrimitives
 package struct LinearizabilityExplanation: Hashable, Sendable {
   /// An operation in readable form.
   package struct Line: Hashable, Sendable {
+    /// Its index in the history.
+    let place: Int
     package let number: UInt64
     package let process: String
     /// For example `c2: read k3 and got 5`, followed by its position in the history and its times.
@@ -84,6 +86,7 @@ extension LinearizabilityExplanation.Line {
     let operation = history.operations[place]
     let origin = history.origins.isEmpty ? nil : history.origins[place]
     func told(_ time: Int64) -> Int64? { time == History.Origin.unknown ? nil : time }
+    self.place = place
     number = operation.number
     process = history.processes[Int(operation.process)]
     call = origin.map { told($0.call) } ?? operation.call
@@ -96,7 +99,7 @@ extension LinearizabilityExplanation.Line {
   }
 
   /// For example `line 5, answered on line 6, :index 4 and 5, from 1.00 ms to 2.00 ms`.
-  private static func location(
+  static func location(
     _ operation: History.Entry, _ origin: History.Origin?, _ isNumbered: Bool, _ call: Int64?,
     _ end: Int64?
   ) -> String {
@@ -132,18 +135,19 @@ extension LinearizabilityExplanation.Line {
   private static func words(_ operation: History.Entry, _ history: History) -> String {
     let key = operation.key == 0 ? "" : " \(history.text(operation.key))"
     let value = history.brief(operation.value)
+    let target = key.isEmpty ? "" : "\(key) ="
     switch operation.function {
     case .read: return "read\(key) and got \(value)"
-    case .write: return "wrote\(key) = \(value)"
+    case .write: return "wrote\(target) \(value)"
     case .delete: return "deleted\(key)"
     case .append: return "appended \(value)\(key.isEmpty ? "" : " to\(key)")"
     case .add: return "added \(value)"
     case .cas:
       let change = "\(history.brief(operation.expected)) by \(value)"
       switch operation.outcome {
-      case .mismatch: return "tried to replace\(key) = \(change), but found another value"
-      case .ok: return "replaced\(key) = \(change)"
-      default: return "tried to replace\(key) = \(change)"
+      case .mismatch: return "tried to replace\(target) \(change), but found another value"
+      case .ok: return "replaced\(target) \(change)"
+      default: return "tried to replace\(target) \(change)"
       }
     }
   }
@@ -152,13 +156,12 @@ extension LinearizabilityExplanation.Line {
 extension History {
   /// For example `c3` or `process 3`.
   func client(_ operation: Entry) -> String {
-    let name = processes[Int(operation.process)]
-    return name.utf8.allSatisfy { (48...57).contains($0) } ? "process \(name)" : name
+    Self.client(named: processes[Int(operation.process)])
   }
 
-  /// The value as text, shortened in the middle if it is long. More is kept of the end, because appends change the end.
-  func brief(_ value: Int32) -> String {
-    let text = text(value)
-    return text.count <= 100 ? text : "\(text.prefix(20))…\(text.suffix(70))"
+  static func client(named name: String) -> String {
+    name.utf8.allSatisfy { (48...57).contains($0) } ? "process \(name)" : name
   }
+
+  func brief(_ value: Int32) -> String { data[Int(value)].brief }
 }

@@ -9,106 +9,61 @@ package enum Vocabulary: Sendable {
   case functions([Function])
 }
 
-/// Why records do not form a history.
-package struct Malformed: Error {
-  package let message: String
-  /// The place of the record at fault.
-  package let place: Int
+extension History {
+  /// The history of a run.
+  ///
+  /// - Parameter processes: the names of the run's processes.
+  /// - Throws: if clients have reported operations that no history of this vocabulary has. The place is the index of the event.
+  package init(_ events: [HistoryEvent], processes: [String], _ vocabulary: Vocabulary) throws(Malformed) {
+    var assembly = HistoryAssembly(vocabulary, initial: .null, order: .run, isKeyed: false)
+    for (place, event) in events.enumerated() {
+      try assembly.add(HistoryRecord(event, by: processes[event.process], at: place))
+    }
+    self = try assembly.finish()
+  }
 
-  init(_ message: String, at place: Int) {
-    self.message = message
-    self.place = place
+  /// The history in a file.
+  ///
+  /// - Parameter initial: the value of each object before the first operation.
+  package init(_ reader: HistoryReader, _ vocabulary: Vocabulary, initial: Value = .null) throws(HistoryError) {
+    let isKeyed = if case .store = vocabulary { try HistoryAssembly.isKeyed(reader) } else { false }
+    var assembly = HistoryAssembly(vocabulary, initial: initial, order: reader.order, isKeyed: isKeyed)
+    var reader = reader
+    while let record = try reader.next() {
+      do { try assembly.add(record) } catch { throw reader.scanner.error(error.message, at: error.place) }
+    }
+    do { self = try assembly.finish() } catch { throw reader.scanner.error(error.message, at: error.place) }
   }
 }
 
-/// One event of a file or of a run, before it is interpreted.
-struct HistoryRecord {
-  var kind: HistoryEvent.Kind
-  var process: String
-  var function: String
-  var key: Value?
-  var value: Value?
-  var expected: Value?
-  var argument: Value?
-  var server: String?
-  /// The additional result of an `ok`: `mismatch` for a compare-and-set that found another value.
-  var result: String?
-  /// The consistency that a read was promised: `session` or `stale`, otherwise linearizable.
-  var consistency: String?
-  /// The time in the file, in nanoseconds.
-  var time: Int64?
-  var number: UInt64?
-  /// The log index of the state that the response reflects; 0 if it is not known.
-  var index: UInt64 = 0
-  /// The event's `:index` in a Jepsen history.
-  var event: Int64?
-  /// The offset in the file in bytes, or the index among the events of a run.
-  var place: Int
-  var line: Int
-}
-
-/// Reads the records of a history file one by one.
-protocol HistoryRecords {
-  static var order: HistoryAssembly.Order { get }
-
-  var scanner: HistoryScanner { get }
-  mutating func next() throws(HistoryError) -> HistoryRecord?
-}
-
-/// Assembles a history from its records. Matches each invocation with its outcome.
-struct HistoryAssembly {
+/// Assembles a history from its records.
+private struct HistoryAssembly {
   private struct Addition: Hashable {
     let key: Int32
     let element: Int32
   }
 
-  /// What orders the events.
-  enum Order {
-    case position
-    /// Their times. Events with equal times are simultaneous.
-    case time
-    /// The same for a run, whose entries keep the times.
-    case run
-  }
-
   private let vocabulary: Vocabulary
   /// nil unless the history is that of a store.
   private let model: Linearizability.Model?
-  private let order: Order
+  private var pairing: Pairing
   /// Whether values are pairs of a key and a value.
   private let isKeyed: Bool
   private var history: History
-  // Invocations without an outcome. Those that are left at the end stay open.
-  private var openByNumber: [UInt64: Int] = [:]
-  private var openByProcess: [Int32: Int] = [:]
+  /// For each process of `pairing`, its number in the history.
+  private var processes: [Int32?] = []
   /// The elements that were added to sets, and those that every set contains from the beginning.
   private var added: Set<Addition> = []
   private var initialElements: Set<Int32> = []
-  private var lastTime = Int64.min
-  private var moment: Int64 = 0
   /// For each operation, the offset in the file of the record whose value counts.
   private var places: ContiguousArray<Int> = []
 
-  /// - Parameter initial: the value of each object before the first operation.
-  static func history<Records: HistoryRecords>(
-    of records: Records, _ vocabulary: Vocabulary, initial: Value, progress: (Int) -> Void
-  ) throws(HistoryError) -> History {
-    let isKeyed = if case .store = vocabulary { try isKeyed(records) } else { false }
-    var assembly = HistoryAssembly(vocabulary, initial: initial, order: Records.order, isKeyed: isKeyed)
-    var records = records
-    var count = 0
-    while let record = try records.next() {
-      do { try assembly.add(record) } catch { throw records.scanner.error(error.message, at: error.place) }
-      count += 1
-      if count & 0xFFFF == 0 { progress(records.scanner.position) }
-    }
-    do { return try assembly.finish() } catch { throw records.scanner.error(error.message, at: error.place) }
-  }
+  private var order: Pairing.Order { pairing.order }
 
-  init(_ vocabulary: Vocabulary, initial: Value, order: Order, isKeyed: Bool) {
+  init(_ vocabulary: Vocabulary, initial: Value, order: Pairing.Order, isKeyed: Bool) {
     self.vocabulary = vocabulary
     model = if case .store(let model) = vocabulary { model } else { nil }
-    self.order = order
+    pairing = Pairing(order)
     self.isKeyed = isKeyed
     history = History(initial: model == .set ? Self.set(initial.elements) : initial)
     for element in initial.elements where model == .set { initialElements.insert(history.number(of: element)) }
@@ -116,10 +71,12 @@ struct HistoryAssembly {
 
   /// Whether values are pairs of a key and a value. The first read decides, because it is invoked either with a key and
   /// nothing else, or with nothing. Without any read, values are keyed if all of them are pairs.
-  private static func isKeyed(_ records: some HistoryRecords) throws(HistoryError) -> Bool {
-    var records = records
-    while let record = try records.next() {
-      guard record.kind == .invoke else { continue }
+  static func isKeyed(_ reader: HistoryReader) throws(HistoryError) -> Bool {
+    var reader = reader
+    var hasInvocations = false
+    while let record = try reader.next() {
+      if record.kind == .invoke { hasInvocations = true }
+      guard record.kind == .invoke || !hasInvocations && record.kind == .outcome(.ok) else { continue }
       if record.key != nil { return false }
       guard case .list(let pair)? = record.value, pair.count == 2 else {
         // A delete may have only the key as its value.
@@ -134,28 +91,29 @@ struct HistoryAssembly {
   }
 
   mutating func add(_ record: HistoryRecord) throws(Malformed) {
-    if let time = record.time, order == .run {
-      moment = time
-    } else if let time = record.time, order == .time {
-      guard time >= lastTime else {
-        throw Malformed(
-          "time runs backwards, from \(lastTime) to \(time); expected lines in the order of their times",
-          at: record.place)
-      }
-      if time > lastTime { moment += 1 }
-      lastTime = time
-    } else {
-      moment += 1
+    let process = try pairing.advance(to: record)
+    guard case .outcome(let kind) = record.kind else {
+      try pairing.open(record, by: process, as: history.operations.count)
+      return try invoke(record, by: process, at: pairing.moment)
     }
-    if case .outcome(let kind) = record.kind { try end(record, kind) } else { try invoke(record) }
+    switch try pairing.close(record, by: process) {
+    case .invoked(let place): try end(place, record, kind)
+    case .implied(let call):
+      try invoke(record, by: process, at: call)
+      try end(history.operations.count - 1, record, kind)
+    }
   }
 
-  private mutating func invoke(_ record: HistoryRecord) throws(Malformed) {
-    let process = history.process(named: record.process)
-    if record.number.map({ openByNumber[$0] != nil }) ?? (openByProcess[process] != nil) {
-      throw Malformed(
-        "\(Self.name(record)) invokes while it is open; expected its outcome first", at: record.place)
-    }
+  private mutating func number(ofProcess process: Int) -> Int32 {
+    while processes.count <= process { processes.append(nil) }
+    if let known = processes[process] { return known }
+    let number = history.process(named: process == 0 ? "a client" : pairing.processes.values[process].description)
+    processes[process] = number
+    return number
+  }
+
+  private mutating func invoke(_ record: HistoryRecord, by process: Int, at moment: Int64) throws(Malformed) {
+    let process = number(ofProcess: process)
     let function = try access(of: record)
     let (key, value, expected) = model == nil ? (record.key, nil, nil) : arguments(record, function)
     if key == nil, isKeyed || model == .kv {
@@ -170,12 +128,9 @@ struct HistoryAssembly {
       value: function == .read ? 0 : history.number(of: value ?? .null),
       expected: history.number(of: expected ?? .null), call: moment, number: record.number ?? UInt64(record.line))
     if function == .add, model != nil { try add(operation.value, to: operation.key, record) }
-    operation.promise =
-      switch record.consistency {
-      case "session": .session
-      case "stale": .stale
-      default: .linearizable
-      }
+    if let consistency = record.consistency {
+      operation.promise = consistency == "session" ? .session : consistency == "stale" ? .stale : .linearizable
+    }
     let place = history.invoke(operation)
     var origin = History.Origin(line: record.line)
     if let time = record.time { origin.call = time }
@@ -185,33 +140,23 @@ struct HistoryAssembly {
       var whole = Operation(function, key: record.key, value: record.value, expected: record.expected)
       whole.server = record.server
       let isCurrent = operation.promise == .linearizable
+      let client = history.client(operation)
       history.calls.append(
-        Call(place: place, number: operation.number, client: record.process, operation: whole, isCurrent: isCurrent)
-      )
+        Call(
+          place: place, number: operation.number, client: client, operation: whole, isCurrent: isCurrent,
+          call: moment))
     }
     places.append(record.place)
-    if let number = record.number {
-      openByNumber[number] = place
-    } else {
-      openByProcess[process] = place
-      history.isNumbered = false
-    }
+    if record.number == nil { history.isNumbered = false }
   }
 
-  private mutating func end(_ record: HistoryRecord, _ kind: OutcomeKind) throws(Malformed) {
-    let found =
-      record.number.map { openByNumber.removeValue(forKey: $0) }
-      ?? openByProcess.removeValue(forKey: history.process(named: record.process))
-    guard let place = found else {
-      throw Malformed(
-        "\(Self.name(record)) ends and has not begun; expected its invocation first", at: record.place)
-    }
+  private mutating func end(_ place: Int, _ record: HistoryRecord, _ kind: OutcomeKind) throws(Malformed) {
     let operation = history.operations[place]
     let begun = model == nil ? history.calls[place].operation.function : nil
     guard begun.map({ $0 == function(of: record) }) ?? (Self.function(named: record.function) == operation.function)
     else {
       throw Malformed(
-        "\(Self.name(record)) ends with the operation '\(record.function)'; expected "
+        "\(record.name) ends with the operation '\(record.function)'; expected "
           + "'\(begun?.name.description ?? operation.function.name)', with which it began", at: record.place)
     }
     let outcome: History.Ending =
@@ -226,13 +171,14 @@ struct HistoryAssembly {
       whole.server = record.server
       whole.argument = record.argument
       history.calls[place].outcome = whole
+      history.calls[place].stop = pairing.moment
     } else if operation.function == .add {
       // An element that was not added after all may be added again.
       if outcome == .fail || value != nil { added.remove(Addition(key: operation.key, element: operation.value)) }
       if let value { try add(value, to: operation.key, record) }
     }
     if value != nil { places[place] = record.place }
-    history.end(place, outcome, value: value, expected: expected, index: record.index, at: moment)
+    history.end(place, outcome, value: value, expected: expected, index: record.index, at: pairing.moment)
     guard order != .run else { return }
     history.origins[place].endLine = Int32(truncatingIfNeeded: record.line)
     if let time = record.time { history.origins[place].end = time }
@@ -251,14 +197,13 @@ struct HistoryAssembly {
 
   // MARK: Interpretation
 
-  private static func name(_ record: HistoryRecord) -> String {
-    record.number.map { "operation \($0)" } ?? "process \(record.process)"
-  }
-
   /// nil for a store, and for a function that the vocabulary does not have.
   private func function(of record: HistoryRecord) -> Function? {
     guard case .functions(let functions) = vocabulary else { return nil }
-    return functions.first { $0.name.bytes.elementsEqual(record.function.utf8) }
+    // A history of one function need not name it.
+    return functions.first {
+      record.function.isEmpty ? $0.name == "txn" : $0.name.bytes.elementsEqual(record.function.utf8)
+    }
   }
 
   private func access(of record: HistoryRecord) throws(Malformed) -> History.Access {
@@ -266,17 +211,19 @@ struct HistoryAssembly {
     let expected: String
     switch vocabulary {
     case .store(let model):
-      if let access, model.functions.contains(access) { return access }
+      if let access, model.has(access) { return access }
       expected = model.functions.map(\.name).joined(separator: ", ") + " for the model \(model.rawValue)"
     case .functions(let functions):
       if function(of: record) != nil { return access == .read ? .read : .add }
       expected = functions.map(\.name.description).joined(separator: ", ")
     }
-    throw Malformed("found the operation '\(record.function)'; expected one of \(expected)", at: record.place)
+    let found = record.function.isEmpty ? "no operation in 'f'" : "the operation '\(record.function)'"
+    throw Malformed("found \(found); expected one of \(expected)", at: record.place)
   }
 
   private static func function(named name: String) -> History.Access? {
-    switch name {
+    var name = name
+    return switch name.withUTF8({ HistoryScanner.Word($0) }) {
     case "read", "get": .read
     case "write", "put": .write
     case "cas": .cas
@@ -297,7 +244,7 @@ struct HistoryAssembly {
   private func arguments(
     _ record: HistoryRecord, _ function: History.Access
   ) -> (key: Value?, value: Value?, expected: Value?) {
-    func told(_ datum: Value?) -> Value? { datum == Value.null ? nil : datum }
+    func told(_ datum: Value?) -> Value? { if case .null? = datum { nil } else { datum } }
     var (key, value) = (record.key, record.value)
     if key == nil, isKeyed {
       if case .list(let pair)? = value, pair.count == 2 {
@@ -320,7 +267,7 @@ struct HistoryAssembly {
     let (key, value, expected) = arguments(record, operation.function)
     if let key, history.number(of: key) != operation.key {
       throw Malformed(
-        "\(Self.name(record)) ends with the key \(key); expected \(history.text(operation.key)), with which it "
+        "\(record.name) ends with the key \(key); expected \(history.text(operation.key)), with which it "
           + "began", at: record.place)
     }
     switch operation.function {

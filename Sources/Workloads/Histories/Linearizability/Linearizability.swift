@@ -25,15 +25,18 @@ package struct Linearizability: Sendable {
     /// Add elements, each at most once, and read the whole set.
     case set
 
-    /// The operations that a history of this model may contain.
-    package var functions: [History.Access] {
-      switch self {
-      case .register: [.read, .write]
-      case .casRegister: [.read, .write, .cas]
-      case .kv: [.read, .write, .append, .delete, .cas]
-      case .set: [.read, .add]
+    /// Whether a history of this model may contain such an operation.
+    package func has(_ access: History.Access) -> Bool {
+      switch access {
+      case .read: true
+      case .write: self != .set
+      case .cas: self == .casRegister || self == .kv
+      case .append, .delete: self == .kv
+      case .add: self == .set
       }
     }
+
+    package var functions: [History.Access] { History.Access.allCases.filter(has) }
   }
 
   package enum Verdict: Sendable {

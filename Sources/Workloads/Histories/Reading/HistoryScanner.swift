@@ -10,30 +10,38 @@ package struct HistoryError: Error, Hashable, Sendable, CustomStringConvertible 
   package var description: String { "\(file):\(line):\(column): \(message)" }
 }
 
-/// The bytes of a history and the current position. Both formats use it. Invalid bytes cause errors and never traps.
+/// The bytes of a history and the current position. All formats use it. Invalid bytes cause errors and never traps.
 struct HistoryScanner {
   let file: String
   let bytes: UnsafeBufferPointer<UInt8>
   /// Whether values are JSON, and not EDN.
-  let isJSON: Bool
+  var isJSON = false
   var position = 0
   /// The line number at `place`, up to which newlines have been counted.
   private var line = (number: 1, place: 0)
 
   /// Skips a byte order mark.
-  init(file: String, bytes: UnsafeBufferPointer<UInt8>, isJSON: Bool = false) {
-    (self.file, self.isJSON) = (file, isJSON)
+  init(file: String, bytes: UnsafeBufferPointer<UInt8>) {
+    self.file = file
     self.bytes = bytes
     if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { position = 3 }
   }
 
   /// - Precondition: `place` is not smaller than in any earlier call.
   mutating func line(at place: Int) -> Int {
-    while line.place < place {
-      if bytes[line.place] == UInt8(ascii: "\n") { line.number += 1 }
-      line.place += 1
+    var (number, position) = line
+    let raw = UnsafeRawBufferPointer(bytes)
+    while position + 8 <= place {
+      // A byte of `word` is zero where the file has a newline. Each of these sets the highest bit of its byte in `zeros`.
+      let word = raw.loadUnaligned(fromByteOffset: position, as: UInt64.self) ^ 0x0A0A_0A0A_0A0A_0A0A
+      let low: UInt64 = 0x7F7F_7F7F_7F7F_7F7F
+      let zeros = ~((word & low) &+ low | word | low)
+      if zeros != 0 { number += zeros.nonzeroBitCount }
+      position += 8
     }
-    return line.number
+    number += bytes[position..<place].count { $0 == UInt8(ascii: "\n") }
+    line = (number, place)
+    return number
   }
 
   /// The maximum nesting depth. Real histories do not reach it; it limits the recursion.
@@ -69,28 +77,15 @@ struct HistoryScanner {
     position += 1
   }
 
-  /// Consumes the next string if it is one of `words`, and returns its index. This compares bytes and creates no
-  /// `String`, because most of a history consists of the same few words.
-  mutating func take(among words: [StaticString]) -> Int? {
-    guard byte == UInt8(ascii: "\"") else { return nil }
-    let start = position + 1
-    for (number, word) in words.enumerated() {
-      let end = start + word.utf8CodeUnitCount
-      guard end < bytes.count, bytes[end] == UInt8(ascii: "\"") else { continue }
-      var place = start
-      while place < end, bytes[place] == word.utf8Start[place - start] { place += 1 }
-      guard place == end else { continue }
-      position = end + 1
-      return number
-    }
-    return nil
-  }
-
+  @inline(__always)
   mutating func skip(while isSkipped: (UInt8) -> Bool) {
-    while position < bytes.count, isSkipped(bytes[position]) { position += 1 }
+    var position = position
+    while position < bytes.count, isSkipped(bytes[position]) { position &+= 1 }
+    self.position = position
   }
 
   /// Consumes bytes up to the first one that fails `isPart`, and returns their range.
+  @inline(__always)
   mutating func word(_ isPart: (UInt8) -> Bool) -> Range<Int> {
     let start = position
     skip(while: isPart)
@@ -115,7 +110,7 @@ struct HistoryScanner {
     }
     var scalars = [UInt8](bytes[plain])
     while let next = byte, next != UInt8(ascii: "\"") {
-      guard next >= 0x20 else { throw error("found \(found) within a string; expected '\"'") }
+      guard next >= 0x20 || !isJSON else { throw error("found \(found) within a string; expected '\"'") }
       position += 1
       guard next == UInt8(ascii: "\\") else {
         scalars.append(next)
@@ -176,38 +171,29 @@ struct HistoryScanner {
     return value
   }
 
-  /// Reads a number. Whole numbers become integers, including those written as `1.0`; all others keep their digits.
-  mutating func number() throws(HistoryError) -> Value {
-    let range = word {
-      (48...57).contains($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "+") || $0 == UInt8(ascii: ".")
-        || $0 == UInt8(ascii: "e") || $0 == UInt8(ascii: "E") || $0 == UInt8(ascii: "N") || $0 == UInt8(ascii: "M")
+  /// Consumes a whole number of at most 18 digits; nil if something else follows.
+  @inline(__always)
+  mutating func plainInteger() -> Int64? {
+    var (end, value) = (position, Int64(0))
+    while end < bytes.count, case let digit = bytes[end] &- UInt8(ascii: "0"), digit < 10 {
+      value = value &* 10 &+ Int64(digit)
+      end &+= 1
     }
-    var value: Int64 = 0
-    var index = range.lowerBound
-    let isNegative = index < range.upperBound && bytes[index] == UInt8(ascii: "-")
-    if isNegative { index += 1 }
-    let isWhole =
-      index < range.upperBound
-      && (index..<range.upperBound).allSatisfy { (48...57).contains(bytes[$0]) }
-    guard isWhole else {
-      let text = try text(range)
-      if text.hasSuffix("N"), let integer = Int64(text.dropLast()) { return .integer(integer) }
-      guard let double = Double(text.hasSuffix("M") ? text.dropLast() : text[...]) else {
-        throw error("found '\(text)'; expected a number", at: range.lowerBound)
-      }
-      // Up to 2⁵³, a `Double` represents every whole number exactly.
-      if double.magnitude <= 0x1p53, let integer = Int64(exactly: double) { return .integer(integer) }
-      return .number(text)
+    guard end > position, end &- position <= 18, end == bytes.count || Self.isDelimiter(bytes[end]) else {
+      return nil
     }
-    while index < range.upperBound {
-      let (shifted, first) = value.multipliedReportingOverflow(by: 10)
-      let digit = Int64(bytes[index] - 48)
-      let (sum, second) =
-        isNegative ? shifted.subtractingReportingOverflow(digit) : shifted.addingReportingOverflow(digit)
-      guard !first, !second else { return .number(try text(range)) }
-      value = sum
-      index += 1
-    }
-    return .integer(value)
+    position = end
+    return value
+  }
+
+  /// The number that a word stands for. Whole numbers become integers, including those written as `1.0`; all others keep their digits.
+  static func number(_ word: String) -> Value? {
+    // EDN marks numbers of arbitrary precision with these letters.
+    let digits = word.hasSuffix("N") || word.hasSuffix("M") ? word.dropLast() : word[...]
+    guard digits.utf8.allSatisfy("0123456789+-.eE".utf8.contains), let double = Double(digits) else { return nil }
+    if let integer = Int64(digits) { return .integer(integer) }
+    // Up to 2⁵³, a `Double` represents every whole number exactly.
+    if double.magnitude <= 0x1p53, let integer = Int64(exactly: double) { return .integer(integer) }
+    return .number(word)
   }
 }

@@ -1,0 +1,268 @@
+import ArgumentParser
+import FaultlineCompression
+import FaultlineHistories
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineWorkloads
+import Foundation
+
+/// What a history file is about.
+enum HistorySubject {
+  case store(Linearizability.Model)
+  case transactions
+  case workload(any Workload)
+
+  private static let workloads = AnyWorkload.all.filter { !($0 is Register || $0 is RandomTransactions) }
+  private static let transactionNames = ["list-append", "rw-register"]
+  /// The names that Jepsen and Maelstrom have.
+  private static let aliases = [
+    "mutex": "lock", "fenced-mutex": "fenced-lock", "lin-kv": "kv", "txn-list-append": "list-append",
+    "txn-rw-register": "rw-register",
+  ]
+
+  static let names =
+    Linearizability.Model.allCases.map(\.rawValue) + transactionNames + workloads.map { $0.name } + ["mutex"]
+
+  init?(named name: String) {
+    let name = Self.aliases[name] ?? name
+    if let model = Linearizability.Model(rawValue: name) {
+      self = .store(model)
+    } else if let workload = Self.workloads.first(where: { $0.name == name }) {
+      self = .workload(workload)
+    } else if Self.transactionNames.contains(name) {
+      self = .transactions
+    } else {
+      return nil
+    }
+  }
+
+  /// nil if several subjects have the operations with which the history begins.
+  init?(guessedFrom reader: HistoryReader) throws(HistoryError) {
+    let sample = try reader.sample()
+    let signs: KeyValuePairs = [
+      "transfer": "bank", "acquire": "lock", "enqueue": "queue", "generate": "unique-ids", "poll": "kafka",
+      "send": "kafka",
+      "echo": "echo", "watch": "watch", "broadcast": "broadcast", "txn": "list-append",
+    ]
+    let functions = Set(
+      sample.map { $0.function.isEmpty && $0.value.list?.first?.list != nil ? "txn" : $0.function })
+    guard let name = signs.first(where: { functions.contains($0.key) })?.value ?? (reader.isJSONLines ? "kv" : nil)
+    else { return nil }
+    self.init(named: name)
+  }
+
+  var isStore: Bool { if case .store = self { true } else { false } }
+
+  /// The first one is the default, except for a workload.
+  var guarantees: [String] {
+    switch self {
+    case .store: ["linearizable"] + SessionGuarantee.allCases.map(\.rawValue)
+    case .transactions: IsolationModel.all.reversed().map(\.name)
+    case .workload(let workload): workload is FullSet ? ["linearizable"] : []
+    }
+  }
+
+  var words: String {
+    if case .workload(let workload) = self {
+      "the workload \(workload.name)"
+    } else {
+      isStore ? "a store" : "transactions"
+    }
+  }
+
+  mutating func adjust(allowsDebts: Bool, isLinearizable: Bool) {
+    if case .workload(var bank as Bank) = self {
+      bank.allowsDebts = allowsDebts
+      self = .workload(bank)
+    } else if case .workload(var set as FullSet) = self {
+      set.allowsStaleReads = !isLinearizable
+      self = .workload(set)
+    }
+  }
+}
+
+/// Reads one history, and checks it.
+struct HistoryCheck {
+  struct Result {
+    /// Its detail is the whole text.
+    let finding: Finding
+    let operations: Int
+    var proofs: [Proof] = []
+    var explanation: LinearizabilityExplanation?
+    /// The weakest models that transactions violate.
+    var ruledOut: [String] = []
+
+    init(_ name: String, _ outcome: Finding.Outcome, _ detail: String, operations: Int) {
+      finding = Finding(name: name, outcome: outcome, detail: detail)
+      self.operations = operations
+    }
+  }
+
+  let reader: HistoryReader
+  let budget: Int
+  /// Called with the percentage of the operations that a search has checked.
+  let progress: (Int) -> Void
+
+  func results(_ subject: HistorySubject, _ guarantees: [String], initial: Value) throws(HistoryError) -> [Result] {
+    let names = guarantees.isEmpty ? Array(subject.guarantees.prefix(1)) : guarantees
+    switch subject {
+    case .workload(let workload): return [Self.result(of: workload, try History(reader, workload.vocabulary))]
+    case .store(let model):
+      let history = try History(reader, .store(model), initial: initial)
+      return names.map {
+        SessionGuarantee(rawValue: $0).map { Self.result(of: $0, history) } ?? linearizability(history, model)
+      }
+    case .transactions:
+      let transactions = try Transactions(reader)
+      let isolation = Isolation(transactions, budget: budget)
+      return names.compactMap(IsolationModel.init(named:)).map {
+        Self.result(of: $0, isolation, count: transactions.count)
+      }
+    }
+  }
+
+  private static func result(of model: IsolationModel, _ isolation: Isolation, count: Int) -> Result {
+    let found = isolation.summary.map { "; the check \($0)" } ?? ""
+    var result: Result
+    switch isolation.verdict(on: .model(model)) {
+    case .held(let words):
+      result = Result(model.name, .held, "\(model.name) holds: \(words)\(found)", operations: count)
+    case .inconclusive(let doubt):
+      result = Result(model.name, .inconclusive, "\(model.name): \(doubt)\(found)", operations: count)
+    case .violated(let proofs):
+      let text = (["\(model.name) is violated\(found)."] + proofs.map(\.text)).joined(separator: "\n\n")
+      result = Result(model.name, .violated, text, operations: count)
+      result.proofs = proofs
+    }
+    result.ruledOut = isolation.ruledOut.map(\.name)
+    return result
+  }
+
+  private static func result(of workload: any Workload, _ history: History) -> Result {
+    let count = history.operations.count
+    switch workload.check(history) {
+    case .held(let words):
+      return Result(workload.name, .held, "no invariant was broken: \(words)", operations: count)
+    case .inconclusive(let doubt): return Result(workload.name, .inconclusive, doubt, operations: count)
+    case .violated(let anomaly):
+      let (line, proof) = (history.origins[anomaly.call.place].endLine, anomaly.proof(in: history))
+      let lines =
+        ["\(anomaly.invariant) was broken in line \(line): \(anomaly.detail)"]
+        + proof.operations.map { "  \($0.text)" }
+      var result = Result(workload.name, .violated, lines.joined(separator: "\n"), operations: count)
+      result.proofs = [proof]
+      return result
+    }
+  }
+
+  private static func result(of guarantee: SessionGuarantee, _ history: History) -> Result {
+    let (name, count) = (guarantee.rawValue, history.operations.count)
+    return switch guarantee.check(history) {
+    case .held:
+      Result(name, .held, "\(HumanFormat.count(UInt64(count), "operation")), \(name) held", operations: count)
+    case .violated(let sentence): Result(name, .violated, sentence, operations: count)
+    case .unchecked:
+      Result(
+        name, .inconclusive, "not checked: \(guarantee.need), or no answer carries a log index", operations: count)
+    }
+  }
+
+  private func linearizability(_ history: History, _ model: Linearizability.Model) -> Result {
+    func found(_ outcome: Finding.Outcome, _ detail: String) -> Result {
+      Result("linearizable", outcome, detail, operations: history.operations.count)
+    }
+    guard Linearizability.canFail(history) else {
+      return found(.inconclusive, "not checked: \(Self.lacking(history))")
+    }
+    let verdict = Linearizability(model, budget: budget).check(history) { checked in
+      progress(checked * 100 / history.operations.count)
+      return true
+    }
+    switch verdict {
+    case .linearizable:
+      let checked = Linearizability.objects(of: history).reduce(0) { $0 + $1.places.count }
+      let weak = history.operations.count { $0.promise != .linearizable }
+      let reads = HumanFormat.count(
+        UInt64(weak), one: "read that promises less was", many: "reads that promise less were")
+      let left = weak == 0 ? "" : "; \(reads) left out"
+      return found(
+        .held, "the history is linearizable: \(HumanFormat.count(UInt64(checked), "operation")) checked\(left)")
+    case .violated(let explanation):
+      var result = found(.violated, "not linearizable: \(explanation.text)")
+      result.explanation = explanation
+      result.proofs = [Proof(explanation, in: history)]
+      return result
+    case .unexplained(let call): return found(.violated, "not linearizable: \(call.unexplained)")
+    case .inconclusive(let key):
+      let object = key == 0 ? "" : " at key \(history.text(key))"
+      return found(
+        .inconclusive,
+        "the linearizability check used up its budget of \(budget) steps\(object); --budget allows more")
+    }
+  }
+
+  /// The reason why no answer in this history can be wrong, so that there is nothing to check.
+  private static func lacking(_ history: History) -> String {
+    let answers = history.operations.filter { $0.function == .read || $0.function == .cas }
+    guard !history.operations.isEmpty else { return "the history has no operation of a client" }
+    guard !answers.isEmpty else { return "the history has no read, so that no answer can be wrong" }
+    guard Linearizability.isWritten(history) else {
+      return "nothing was written, and every read of an empty object is alike"
+    }
+    return answers.contains { $0.outcome == .ok }
+      ? "every read promises less than to be linearizable" : "no read has succeeded, so that no answer can be wrong"
+  }
+}
+
+/// The bytes of a file, a pipe or standard input, without gzip. They are valid as long as the object exists.
+final class HistoryFile {
+  struct Unreadable: Error {
+    let code: ExitCode
+    let reason: String
+  }
+
+  private var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)
+  private var isMapped = false
+  var bytes: UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(memory.bindMemory(to: UInt8.self)) }
+
+  init(_ path: String) throws(Unreadable) {
+    let isInput = path == "-" || path == "/dev/stdin"
+    let descriptor = isInput ? STDIN_FILENO : open(path, O_RDONLY)
+    guard descriptor >= 0 || errno != ENOENT else {
+      throw Unreadable(code: .badInput, reason: "there is no such file")
+    }
+    let unreadable = Unreadable(code: .inputOutput, reason: "cannot read it")
+    guard descriptor >= 0 else { throw unreadable }
+    let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: !isInput)
+    var status = stat()
+    if !isInput, fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+      let start = mmap(nil, Int(status.st_size), PROT_READ, MAP_PRIVATE, descriptor, 0), start != MAP_FAILED
+    {
+      memory = UnsafeMutableRawBufferPointer(start: start, count: Int(status.st_size))
+      isMapped = true
+    } else {
+      do { keep(try handle.readToEnd() ?? Data()) } catch { throw unreadable }
+    }
+    withExtendedLifetime(handle) {}
+    guard bytes.starts(with: Gzip.magic) else { return }
+    guard let plain = Gzip.decompressed(Array(bytes)) else {
+      throw Unreadable(code: .badInput, reason: "the file is damaged; expected gzip")
+    }
+    keep(plain)
+  }
+
+  deinit { free() }
+
+  private func keep(_ content: some Collection<UInt8>) {
+    free()
+    memory = .allocate(byteCount: content.count, alignment: 8)
+    memory.copyBytes(from: content)
+    isMapped = false
+  }
+
+  private func free() { if isMapped { munmap(memory.baseAddress, memory.count) } else { memory.deallocate() } }
+
+  /// Tells the kernel that the pages before this offset will hardly be read again. A history can be larger than the memory.
+  func release(upTo offset: Int) { if isMapped { madvise(memory.baseAddress, offset & ~0xFFFF, MADV_DONTNEED) } }
+}

@@ -1,0 +1,266 @@
+"""The frame of a client that reads Faultline's operations as JSON lines. docs/clients.md explains it.
+
+A subclass of `Client` has a few methods of a key-value store, whose keys and values are texts. The operations of the workloads are built
+on these, and a subclass can replace each of them.
+"""
+
+import contextlib
+import json
+import os
+import sys
+
+
+class Failed(Exception):
+    """The operation has had no effect, and never will."""
+
+
+class Conflict(Failed):
+    """The server has refused the operation because of another client's. That is no outage."""
+
+    def __str__(self):
+        return "conflict: " + super().__str__()
+
+
+class Client:
+    """One connection to the node `server`. `options` has the arguments of the form name=value."""
+
+    def __init__(self, server, options):
+        self.server, self.options = server, options
+        self.connect()
+
+    def port(self, usual):
+        return int(self.options.get("port", usual))
+
+    def is_failure(self, error):
+        """Whether an exception proves that the operation has had no effect. After any other one, the outcome is unknown."""
+        return False
+
+    def is_conflict(self, error):
+        """Whether an exception says that the server has aborted the operation because of another client's."""
+        return False
+
+    def close(self):
+        """Called after an exception, before the client is replaced."""
+
+    # A subclass has `connect()`, `get(key)` and `put(key, text)`. Some workloads also need `delete(key)`, `cas(key, old, new)`, which
+    # returns whether the key had the old text, or `begin()` and `commit()`. An absent key has the text None.
+
+    @contextlib.contextmanager
+    def transaction(self):
+        try:
+            self.begin()
+            yield
+        except (AssertionError, Failed, *MISTAKES):
+            raise
+        except Exception as error:
+            # Nothing has asked for a commit, and `serve` rolls back or gives up the connection.
+            raise (Conflict if self.is_conflict(error) else Failed)(describe(error)) from error
+        self.commit()
+
+    def update(self, key, change):
+        """Replaces the key's text by `change(text)` atomically, and returns the old text."""
+        for _ in range(20):
+            old = self.get(key)
+            if self.cas(key, old, change(old)):
+                return old
+        raise Conflict("the key keeps changing")
+
+    def append(self, key, element):
+        self.update(key, lambda old: joined(numbers(old) + [element]))
+
+    def get_list(self, key):
+        return numbers(self.get(key))
+
+    def increment(self, key, amount):
+        return int(self.update(key, lambda old: str(int(old or 0) + amount)) or 0) + amount
+
+    def txn(self, steps, has_lists):
+        with self.transaction():
+            for step in steps:
+                kind, key, value = step[0], str(step[1]), step[2]
+                if kind == "r":
+                    step[2] = self.get_list(key) if has_lists else number(self.get(key))
+                elif kind == "w":
+                    self.put(key, str(value))
+                else:
+                    self.append(key, value)
+        return steps
+
+    def transfer(self, source, target, amount, initial):
+        with self.transaction():
+            own, other = (int(self.get(str(account)) or initial) for account in (source, target))
+            if own >= amount:
+                self.put(str(source), str(own - amount))
+                self.put(str(target), str(other + amount))
+        return own >= amount
+
+    def balances(self, accounts, initial):
+        with self.transaction():
+            return [int(self.get(str(account)) or initial) for account in range(accounts)]
+
+    def enqueue(self, element):
+        self.append("queue", element)
+
+    def dequeue(self):
+        return next(iter(numbers(self.update("queue", lambda old: joined(numbers(old)[1:])))), None)
+
+    def drain(self):
+        return numbers(self.update("queue", lambda old: ""))
+
+    def send(self, log, message):
+        return len(numbers(self.update(log, lambda old: joined(numbers(old) + [message]))))
+
+    def poll(self, log, offset):
+        return list(enumerate(self.get_list(log)))[offset:]
+
+    def commit_offsets(self, offsets):
+        try:
+            for log, offset in offsets.items():
+                self.put(f"offset-{log}", str(offset))
+        except Exception as error:
+            # The offsets before the one that has failed are committed.
+            raise OSError(describe(error)) from error
+
+    def perform(self, workload, f, key=None, value=None, expected=None, **_):
+        """Returns the result of an operation."""
+        if workload in ("register", "lin-kv"):
+            if f == "cas":
+                return self.cas(key, None if expected is None else str(expected), str(value))
+            if f == "get":
+                return number(self.get(key))
+            if f == "put":
+                return self.put(key, str(value))
+            return self.append(key, value) if f in ("append", "add") else getattr(self, f)(key)
+        if workload.endswith("counter"):
+            return int(self.get("counter") or 0) if f == "read" else self.increment("counter", value)
+        if workload in ("set-full", "g-set"):
+            return self.get_list("set") if f == "read" else self.append("set", value)
+        return {
+            "txn": lambda: self.txn(value, workload == "list-append"),
+            "transfer": lambda: self.transfer(value["from"], value["to"], value["amount"], value["initial"]),
+            "read": lambda: self.balances(value["accounts"], value["initial"]),
+            "generate": lambda: self.increment("ids", 1),
+            "enqueue": lambda: self.enqueue(value),
+            "dequeue": lambda: self.dequeue(),
+            "drain": lambda: self.drain(),
+            "send": lambda: self.send(key, value),
+            "poll": lambda: {log: self.poll(log, offset) for log, offset in value.items()},
+            "commit_offsets": lambda: self.commit_offsets(value),
+            "list_committed_offsets": lambda: {log: number(self.get(f"offset-{log}")) for log in value},
+            "acquire": lambda: self.acquire() if value is None else self.renew() or value,
+            "release": lambda: None if value is None else self.release(),
+            "put": lambda: self.change(key, value),
+            "delete": lambda: self.change(key, None),
+            "compact": lambda: None if value is None else self.compact(value),
+            "watch": lambda: self.watch(value),
+        }[f]()
+
+
+class OptimisticClient(Client):
+    """For stores whose transactions check at their commit that nothing has changed since it was read.
+
+    A subclass has `read(key)`, which returns the text and its version, `write(key, text)`, and `write_if(versions, texts)`, which
+    returns whether all keys still had these versions.
+    """
+
+    versions = None
+
+    def begin(self):
+        self.versions, self.texts, self.written = {}, {}, {}
+
+    def get(self, key):
+        if self.versions is None:
+            return self.read(key)[0]
+        if key not in self.texts:
+            self.texts[key], self.versions[key] = self.read(key)
+        return self.texts[key]
+
+    def put(self, key, text):
+        if self.versions is None:
+            self.write(key, text)
+        else:
+            self.texts[key] = self.written[key] = text
+
+    def commit(self):
+        versions, self.versions = self.versions, None
+        if not self.write_if(versions, self.written):
+            raise Conflict("a key has changed since it was read")
+
+    def cas(self, key, old, new):
+        if self.versions is not None:
+            is_equal = self.get(key) == old
+            if is_equal:
+                self.put(key, new)
+            return is_equal
+        while True:
+            text, version = self.read(key)
+            if text != old or self.write_if({key: version}, {key: new}):
+                return text == old
+
+
+# These exceptions are defects of the client. They end it, so that they are not taken for faults of the server.
+MISTAKES = (AttributeError, ImportError, NameError, TypeError)
+
+
+def number(text):
+    return None if text is None else int(text)
+
+
+def numbers(text):
+    return [int(word) for word in (text or "").split(",") if word]
+
+
+def joined(elements):
+    return ",".join(map(str, elements))
+
+
+def describe(error):
+    text = " ".join(str(error).split())[:200]
+    return text if isinstance(error, Failed) else f"{type(error).__name__}: {text}"
+
+
+def serve(kind):
+    """Answers the operations on standard input with clients of this class."""
+    options = dict(argument.split("=", 1) for argument in sys.argv[1:] if "=" in argument)
+    clients = {}
+
+    def client_of(server):
+        if server not in clients:
+            try:
+                clients[server] = kind(server, options)
+            except MISTAKES:
+                raise
+            except Exception as error:
+                raise Failed(describe(error)) from error
+        return clients[server]
+
+    with contextlib.suppress(Failed):
+        client_of(os.environ["FAULTLINE_SERVER"])
+    for line in sys.stdin:
+        operation = json.loads(line)
+        try:
+            outcome = {"type": "ok", "value": client_of(operation["server"]).perform(**operation)}
+        except AssertionError as error:
+            outcome = {"type": "violation", "error": str(error)}
+        except MISTAKES:
+            raise
+        except Exception as error:
+            client = clients.get(operation["server"])
+            if client and client.is_conflict(error):
+                error = Conflict(describe(error))
+            has_failed = isinstance(error, Failed) or client.is_failure(error)
+            outcome = {"type": "fail" if has_failed else "info", "error": describe(error)}
+            if client and not (has_failed and recovers(client)):
+                del clients[operation["server"]]
+                with contextlib.suppress(Exception):
+                    client.close()
+        print(json.dumps(outcome), flush=True)
+
+
+def recovers(client):
+    """Whether a client can go on after a failure. One that has `rollback()` need not connect again."""
+    try:
+        client.rollback()
+        return True
+    except Exception:
+        return False

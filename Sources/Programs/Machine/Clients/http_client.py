@@ -1,0 +1,40 @@
+"""The ready client for a store that has a URL for each key, with GET, PUT and DELETE."""
+
+import http.client
+
+from faultline_client import Client, Failed, serve
+
+
+class HTTPClient(Client):
+    def connect(self):
+        self.connection = http.client.HTTPConnection(self.server, self.port(80))
+        self.connection.connect()
+
+    def is_failure(self, error):
+        # The library connects again by itself if the server has closed the connection after an answer.
+        return isinstance(error, ConnectionRefusedError)
+
+    def request(self, method, key, body=None):
+        self.connection.request(method, self.options.get("path", "/") + key, body)
+        response = self.connection.getresponse()
+        text = response.read().decode().strip()
+        if response.status == 404 and method != "PUT":
+            return None
+        # A server or a proxy that answers with 408 or 5xx may have passed the request on.
+        if response.status == 408 or response.status >= 500:
+            raise OSError(f"{response.status} {text}")
+        if response.status >= 300:
+            raise Failed(f"{response.status} {text}")
+        return text or None
+
+    def get(self, key):
+        return self.request("GET", key)
+
+    def put(self, key, text):
+        self.request("PUT", key, text)
+
+    def delete(self, key):
+        self.request("DELETE", key)
+
+
+serve(HTTPClient)

@@ -1,0 +1,92 @@
+"""The ready client for NATS JetStream. A key is the last message of its subject in one stream, and a list is all of its messages."""
+
+import base64
+import itertools
+import json
+import os
+import socket
+
+from faultline_client import Client, serve
+
+NO_MESSAGE, WRONG_SEQUENCE = 10037, 10071
+ABSENT = "absent"
+
+
+class Refused(Exception):
+    """Nobody has received the request."""
+
+
+class NATSClient(Client):
+    def connect(self):
+        self.socket = socket.create_connection((self.server, self.port(4222)))
+        self.lines = self.socket.makefile("rb")
+        self.inbox, self.numbers = f"inbox.{os.urandom(8).hex()}", itertools.count()
+        self.socket.sendall(f'CONNECT {{"verbose": false, "headers": true, "no_responders": true}}\r\nSUB {self.inbox}.* 1\r\n'.encode())
+        stream = {"name": "faultline", "subjects": ["key.*"], "storage": "file", "num_replicas": int(self.options.get("replicas", 1))}
+        self.request("$JS.API.STREAM.CREATE.faultline", json.dumps(stream))
+
+    def is_failure(self, error):
+        return isinstance(error, Refused)
+
+    def request(self, subject, body, header="", allowed=None):
+        inbox, headers = f"{self.inbox}.{next(self.numbers)}", f"NATS/1.0\r\n{header}\r\n"
+        self.socket.sendall(f"HPUB {subject} {inbox} {len(headers)} {len(headers + body)}\r\n{headers}{body}\r\n".encode())
+        for line in self.lines:
+            words = line.decode().split()
+            if words[:1] == ["PING"]:
+                self.socket.sendall(b"PONG\r\n")
+            elif words[:1] in (["MSG"], ["HMSG"]):
+                content = self.lines.read(int(words[-1]) + 2)
+                if words[1] != inbox:
+                    continue
+                if content.startswith(b"NATS/1.0 503"):
+                    raise Refused("no responders")
+                reply = json.loads(content[int(words[-2]) if words[0] == "HMSG" else 0 :])
+                if "error" in reply and reply["error"].get("err_code") != allowed:
+                    raise OSError(reply["error"].get("description"))
+                return reply
+        raise ConnectionError("the server has closed the connection")
+
+    def message(self, **query):
+        message = self.request("$JS.API.STREAM.MSG.GET.faultline", json.dumps(query), allowed=NO_MESSAGE).get("message")
+        return (message["seq"], base64.b64decode(message.get("data", "")).decode()) if message else (0, ABSENT)
+
+    def confirm_leader(self):
+        """A deposed leader answers reads from its own state, but cannot commit a message."""
+        self.put("barrier", "0")
+
+    def last(self, key):
+        self.confirm_leader()
+        sequence, text = self.message(last_by_subj=f"key.{key}")
+        return sequence, None if text == ABSENT else text
+
+    def get(self, key):
+        return self.last(key)[1]
+
+    def put(self, key, text):
+        return self.request(f"key.{key}", text)["seq"]
+
+    def delete(self, key):
+        self.put(key, ABSENT)
+
+    def cas(self, key, old, new):
+        while True:
+            sequence, text = self.last(key)
+            if text != old:
+                return False
+            if "error" not in self.request(f"key.{key}", new, f"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n", WRONG_SEQUENCE):
+                return True
+
+    def send(self, log, message):
+        return self.put(log, str(message))
+
+    def poll(self, log, offset):
+        self.confirm_leader()
+        pairs = []
+        while (found := self.message(seq=max(offset, 1), next_by_subj=f"key.{log}"))[0]:
+            pairs.append((found[0], int(found[1])))
+            offset = found[0] + 1
+        return pairs
+
+
+serve(NATSClient)

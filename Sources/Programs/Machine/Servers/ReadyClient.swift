@@ -1,0 +1,65 @@
+import FaultlineWorkloads
+
+/// The clients that come with Faultline. Their programs are in the folder `Clients`.
+enum ReadyClient: String, CaseIterable, Sendable {
+  case etcd, http, mariadb, mongodb, mysql, nats, postgres, redis, zookeeper
+
+  /// The module that they share, and that clients of users can import too.
+  static let library = String(decoding: PackageResources.faultline_client_py, as: UTF8.self)
+
+  var source: String {
+    let bytes =
+      switch self {
+      case .etcd: PackageResources.etcd_client_py
+      case .http: PackageResources.http_client_py
+      case .mariadb, .mysql, .postgres: PackageResources.sql_client_py
+      case .mongodb: PackageResources.mongodb_client_py
+      case .nats: PackageResources.nats_client_py
+      case .redis: PackageResources.redis_client_py
+      case .zookeeper: PackageResources.zookeeper_client_py
+      }
+    return String(decoding: bytes, as: UTF8.self)
+  }
+
+  var requirement: String {
+    switch self {
+    case .etcd, .http, .nats: "Python 3"
+    case .mariadb, .mysql: "Python 3 with PyMySQL (python3-pymysql)"
+    case .mongodb: "Python 3 with PyMongo (python3-pymongo)"
+    case .postgres: "Python 3 with psycopg2 (python3-psycopg2)"
+    case .redis: "Python 3 with redis-py (python3-redis)"
+    case .zookeeper: "Python 3 with Kazoo (python3-kazoo)"
+    }
+  }
+
+  /// The names of its options.
+  var options: [String] {
+    switch self {
+    case .etcd: ["port", "lease", "reads"]
+    case .http: ["port", "path"]
+    case .mariadb, .mysql, .postgres: ["port", "user", "password", "database", "isolation"]
+    case .mongodb: ["port", "read_concern", "write_concern"]
+    case .nats: ["port", "replicas"]
+    case .redis: ["port", "lease"]
+    case .zookeeper: ["port", "lease", "reads"]
+    }
+  }
+
+  /// Whether it has all functions of the workload.
+  func canRun(_ workload: any Workload) -> Bool {
+    switch workload {
+    case is Watch: self == .etcd
+    case is Lock: [.etcd, .redis, .zookeeper].contains(self)
+    case is RandomTransactions, is LongFork, is Bank: self != .http && self != .nats
+    case is Register where self == .http: Set(workload.functions).isSubset(of: [.get, .put, .delete])
+    case is Echo, is Broadcast: false
+    default: self != .http
+    }
+  }
+
+  func command(_ options: [String: String]) -> ServerCommand {
+    .list(
+      ["python3", "client.py", "client=\(rawValue)"]
+        + options.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" })
+  }
+}

@@ -1,0 +1,243 @@
+import FaultlinePrimitives
+
+/// Says that one committed transaction comes before another one, and why.
+struct Dependency {
+  /// Of two edges between the same transactions, the first kind is the stronger evidence.
+  enum Kind: UInt8 { case ww, wr, rw, process, realtime }
+
+  let from, to: Int32
+  let kind: Kind
+  /// The order without which it would not be known.
+  var order = IsolationModel.Order.none
+  /// For `wr`, the version that was read. Otherwise, a version of a key and a later one; the first is -1 for the absence of the key.
+  var versions: (earlier: Int32, later: Int32) = (-1, -1)
+  /// The transactions that show the order of the two versions, if the versions themselves do not.
+  var witnesses: (Int32, Int32) = (-1, -1)
+}
+
+/// The dependencies that a history proves (Adya, "Weak Consistency", 1999, section 3.1.3). They are computed each time, since the
+/// reasons of all edges would take more memory than the history.
+struct Dependencies {
+  /// A version that follows some state of its key.
+  private struct Successor {
+    let version: Int32
+    /// The next successor of the same state.
+    let next: Int32
+    var order = IsolationModel.Order.none
+    var witnesses: (Int32, Int32) = (-1, -1)
+  }
+
+  let history: Transactions
+  private let duplicates: Set<Int32>
+  private let budget: Int
+  private var successors: [Successor] = []
+  /// The first successor of the absence of each key, and then that of each version of a register. The successors of a key that
+  /// holds a list are the appends that nobody has read.
+  private var heads: [Int32]
+  /// Whether the budget has kept edges out.
+  private(set) var isTruncated = false
+  /// Whether the order of all versions is known.
+  private(set) var knowsVersionOrder = false
+
+  init(_ history: Transactions, duplicates: Set<Int32>, budget: Int) {
+    self.history = history
+    self.duplicates = duplicates
+    self.budget = budget
+    heads = Array(repeating: -1, count: history.keys.count + (history.hasLists ? 0 : history.versions.count))
+    if history.hasLists {
+      listUnread()
+    } else {
+      orderByReads()
+      orderByProcesses()
+      orderByTime()
+    }
+  }
+
+  private mutating func add(
+    _ version: Int32, after earlier: Int32, _ order: IsolationModel.Order = .none,
+    by witnesses: (Int32, Int32) = (-1, -1)
+  ) {
+    let state = earlier < 0 ? Int(history.key(of: version)) : history.keys.count + Int(earlier)
+    successors.append(Successor(version: version, next: heads[state], order: order, witnesses: witnesses))
+    heads[state] = Int32(successors.count - 1)
+  }
+
+  /// Whether the version is the last one of its key that a committed transaction has written.
+  private func isInstalled(_ version: Int32) -> Bool {
+    history.committedWriter(of: version) >= 0 && history.versions[Int(version)].isLast
+  }
+
+  // MARK: The order of versions
+
+  private mutating func listUnread() {
+    knowsVersionOrder = true
+    for version in 0..<Int32(history.versions.count)
+    where history.versions[Int(version)].node < 0 && isInstalled(version) {
+      if heads[Int(history.key(of: version))] >= 0 { knowsVersionOrder = false }
+      add(version, after: -1)
+    }
+  }
+
+  /// A transaction that has read anything from another one writes after it.
+  private mutating func orderByReads() {
+    var written = [Int32](repeating: -1, count: history.keys.count)
+    var hasPredecessor = [Bool](repeating: false, count: history.versions.count)
+    var left = budget
+    for writer in history.transactions.indices where history.transactions[writer].isCommitted {
+      let steps = history.steps[history.steps(of: writer)]
+      guard steps.contains(where: { $0.kind == .write }) else { continue }
+      for step in steps where step.kind == .write { written[Int(step.key)] = step.target }
+      let sources = Set(steps.filter { $0.kind == .read }.map { Int(history.committedWriter(of: $0.target)) })
+      for source in sources.sorted() where source >= 0 && source != writer && left > 0 {
+        left -= history.steps(of: source).count
+        for step in history.steps[history.steps(of: source)] where step.kind == .write && isInstalled(step.target) {
+          let own = written[Int(step.key)]
+          guard history.committedWriter(of: own) == writer else { continue }
+          add(own, after: step.target)
+          hasPredecessor[Int(own)] = true
+        }
+      }
+    }
+    isTruncated = left <= 0
+    for version in 0..<Int32(history.versions.count) where isInstalled(version) && !hasPredecessor[Int(version)] {
+      add(version, after: -1)
+    }
+  }
+
+  /// A process sees the versions of a key in their order.
+  private mutating func orderByProcesses() {
+    let sessions = history.sessions()
+    var pairs = Numbering()
+    var last: [(version: Int32, transaction: Int32)] = []
+    for place in history.transactions.indices where history.transactions[place].isCommitted {
+      for step in history.steps[history.steps(of: place)]
+      where step.kind != .unknownRead && isInstalled(step.target) {
+        let pair = Int(pairs.number(of: Int64(step.key), in: sessions[place].session))
+        if pair == last.count { last.append((step.target, Int32(place))) }
+        if last[pair].version != step.target, last[pair].transaction != place {
+          add(step.target, after: last[pair].version, .process, by: (last[pair].transaction, Int32(place)))
+        }
+        last[pair] = (step.target, Int32(place))
+      }
+    }
+  }
+
+  /// A version comes before another one if a transaction that has written or read it had ended before one began that has the other
+  /// (Gibbons and Korach, "Testing Shared Memories", 1997, section 4.1).
+  private mutating func orderByTime() {
+    var users = history.versions.map { (firstToEnd: $0.writer, lastToBegin: $0.writer) }
+    let (transactions, history) = (history.transactions, history)
+    func end(_ version: Int32) -> Int64 { transactions[Int(users[Int(version)].firstToEnd)].end }
+    func call(_ version: Int32) -> Int64 { transactions[Int(users[Int(version)].lastToBegin)].call }
+    history.forEachRead { reader, step in
+      guard isInstalled(step.target) else { return }
+      if transactions[Int(reader)].end < end(step.target) { users[Int(step.target)].firstToEnd = reader }
+      if transactions[Int(reader)].call > call(step.target) { users[Int(step.target)].lastToBegin = reader }
+    }
+    let installed = (0..<Int32(users.count)).filter(isInstalled).sorted {
+      (history.key(of: $0), call($0), $0) < (history.key(of: $1), call($1), $1)
+    }
+    for version in installed where history.versions[Int(version)].node >= 0 {
+      let key = history.key(of: version)
+      let first = installed.indices.partitioningIndex {
+        (history.key(of: installed[$0]), call(installed[$0])) > (key, end(version))
+      }
+      // A version that follows one of these need not be listed. The limit keeps the edges linear if thousands of writes overlap.
+      var limit = Int64.max
+      for later in installed[first...].prefix(64) where later != version {
+        guard history.key(of: later) == key, call(later) <= limit else { break }
+        limit = min(limit, end(later))
+        add(later, after: version, .realtime, by: (users[Int(version)].firstToEnd, users[Int(later)].lastToBegin))
+      }
+    }
+  }
+
+  // MARK: Edges
+
+  /// Calls `body` with each edge but those of real time. Returns false if the budget has kept edges out.
+  @discardableResult
+  @inline(__always)
+  func forEach(_ body: (Dependency) -> Void) -> Bool {
+    var left = budget
+    @inline(__always)
+    func edge(_ from: Int32, _ kind: Dependency.Kind, _ earlier: Int32, _ later: Int32, _ why: Successor? = nil) {
+      let to = history.committedWriter(of: later)
+      guard from >= 0, to >= 0, from != to else { return }
+      body(
+        Dependency(
+          from: from, to: to, kind: kind, order: why?.order ?? .none, versions: (earlier, later),
+          witnesses: why?.witnesses ?? (-1, -1)))
+    }
+    func edges(_ from: Int32, _ kind: Dependency.Kind, _ earlier: Int32, toSuccessorsOf state: Int) {
+      var next = heads[state]
+      while next >= 0, left > 0 {
+        edge(from, kind, earlier, successors[Int(next)].version, successors[Int(next)])
+        next = successors[Int(next)].next
+        left -= 1
+      }
+    }
+    for index in 0..<Int32(history.nodes.count) {
+      let node = history.nodes[Int(index)]
+      if isValid(index), case let before = lastValid(node.parent) {
+        edge(history.committedWriter(of: before), .ww, before, node.version)
+      }
+      guard node.child < 0, case let last = lastValid(index), last >= 0 else { continue }
+      edges(history.committedWriter(of: last), .ww, last, toSuccessorsOf: Int(history.key(of: last)))
+    }
+    history.forEachRead { reader, step in
+      let version = history.version(read: step.target)
+      let writer = history.committedWriter(of: version)
+      if writer >= 0, writer != reader {
+        body(Dependency(from: writer, to: reader, kind: .wr, versions: (version, version)))
+      }
+      guard history.hasLists else {
+        guard writer != reader else { return }
+        return edges(
+          reader, .rw, version, toSuccessorsOf: version < 0 ? Int(step.key) : history.keys.count + Int(version))
+      }
+      // Where the lists of a key disagree, the order of its versions is not known.
+      let next = history.child(of: step.target, key: step.key)
+      if next < 0 {
+        edges(reader, .rw, version, toSuccessorsOf: Int(step.key))
+      } else if history.nodes[Int(next)].sibling < 0, isValid(next) {
+        edge(reader, .rw, version, history.nodes[Int(next)].version)
+      }
+    }
+    for place in history.transactions.indices where history.transactions[place].isCommitted {
+      let previous = history.transactions[place].previous
+      if previous >= 0 { body(Dependency(from: previous, to: Int32(place), kind: .process, order: .process)) }
+    }
+    return left > 0 && !isTruncated
+  }
+
+  /// Whether a committed transaction has appended the node's element at this place.
+  @inline(__always)
+  private func isValid(_ node: Int32) -> Bool {
+    history.committedWriter(of: history.nodes[Int(node)].version) >= 0
+      && (duplicates.isEmpty || !duplicates.contains(node))
+  }
+
+  /// The last version of a list that is valid; -1 if it has none.
+  @inline(__always)
+  private func lastValid(_ node: Int32) -> Int32 {
+    var node = node
+    while node >= 0, !isValid(node) { node = history.nodes[Int(node)].parent }
+    return history.version(read: node)
+  }
+}
+
+extension Transactions {
+  /// For each transaction, the chain of `previous` that it belongs to, and its position there from 1 on.
+  func sessions() -> [(session: Int32, position: Int32)] {
+    var (sessions, count) = ([(session: Int32, position: Int32)](), Int32(0))
+    for transaction in transactions {
+      if transaction.previous >= 0, case let before = sessions[Int(transaction.previous)] {
+        sessions.append((before.session, before.position + 1))
+      } else {
+        sessions.append((transaction.isCommitted ? count : -1, 1))
+        if transaction.isCommitted { count += 1 }
+      }
+    }
+    return sessions
+  }
+}

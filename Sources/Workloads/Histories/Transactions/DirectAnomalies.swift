@@ -1,0 +1,181 @@
+/// Finds the anomalies that need no graph, and an example of each.
+struct DirectAnomalies {
+  private let history: Transactions
+  private(set) var proofs: [IsolationAnomaly: Proof] = [:]
+  /// The nodes whose element is already in the list before them.
+  private(set) var duplicates: Set<Int32> = []
+  private var kinds: UInt32 = 0
+
+  init(_ history: Transactions) {
+    self.history = history
+    if history.hasLists { checkLists() }
+    checkTransactions()
+  }
+
+  /// Keeps the first example of each kind.
+  @inline(__always)
+  private mutating func note(
+    _ kind: IsolationAnomaly.Kind, _ make: (Transactions) -> (sentence: String, transactions: [Int32])
+  ) {
+    guard kinds >> kind.rawValue & 1 == 0 else { return }
+    kinds |= 1 << kind.rawValue
+    let (sentence, transactions) = make(history)
+    proofs[IsolationAnomaly(kind)] = history.proof(of: IsolationAnomaly(kind), sentence, transactions)
+  }
+
+  private func hasFailed(_ version: Int32) -> Bool {
+    let writer = version < 0 ? -1 : history.versions[Int(version)].writer
+    return writer >= 0 && history.transactions[Int(writer)].outcome == .fail
+  }
+
+  private mutating func checkOrigin(of version: Int32, readBy reader: Int32) {
+    let writer = history.versions[Int(version)].writer
+    if writer < 0 {
+      note(.garbageRead) { ("\($0.label(reader)) read \($0.words(version)), which nobody has written", [reader]) }
+    } else if hasFailed(version) {
+      note(.g1a) {
+        (
+          "\($0.label(reader)) read \($0.words(version)), although \($0.label(writer)), which wrote it, has failed",
+          [writer, reader]
+        )
+      }
+    }
+  }
+
+  // MARK: Lists
+
+  /// Visits each node once, so that the length of the reads does not matter.
+  private mutating func checkLists() {
+    // How often each version is in the list of the current node.
+    var counts = [Int32](repeating: 0, count: history.versions.count)
+    for root in history.roots {
+      var node = root
+      while node >= 0 {
+        check(node, counts)
+        counts[Int(history.nodes[Int(node)].version)] += 1
+        var next = history.nodes[Int(node)].child
+        while next < 0, node >= 0 {
+          counts[Int(history.nodes[Int(node)].version)] -= 1
+          next = history.nodes[Int(node)].sibling
+          node = history.nodes[Int(node)].parent
+        }
+        node = next
+      }
+    }
+  }
+
+  private mutating func check(_ index: Int32, _ counts: [Int32]) {
+    let node = history.nodes[Int(index)]
+    let (version, reader) = (history.versions[Int(node.version)], node.reader)
+    checkOrigin(of: node.version, readBy: reader)
+    if counts[Int(node.version)] > 0 {
+      duplicates.insert(index)
+      note(.duplicateElements) {
+        (
+          "\($0.label(reader)) read a duplicate: \($0.words(node.version)) occurs twice, but was appended once",
+          [version.writer, reader]
+        )
+      }
+    }
+    if node.sibling >= 0 {
+      let other = history.nodes[Int(node.sibling)]
+      note(.incompatibleOrder) {
+        let lists =
+          "\($0.label(other.reader)) read \($0.words(other.version)) where \($0.label(reader)) read \($0.value(node.version))"
+        return ("\(lists), although a list only grows at its end", [other.reader, reader])
+      }
+    }
+    guard history.committedWriter(of: node.version) >= 0 else { return }
+    if version.earlier >= 0, counts[Int(version.earlier)] == 0 {
+      note(.incompatibleOrder) {
+        let both =
+          "\($0.label(reader)) read \($0.words(node.version)) without \($0.value(version.earlier)) before it"
+        return (
+          "\(both), although \($0.label(version.writer)) appended the two in that order", [version.writer, reader]
+        )
+      }
+    }
+    let before = history.version(read: node.parent)
+    guard hasFailed(before) else { return }
+    note(.dirtyUpdate) {
+      let failed = $0.versions[Int(before)].writer
+      let append = "\($0.label(version.writer)) appended to a list that ended with \($0.words(before))"
+      return (
+        "\(append), although \($0.label(failed)), which wrote that, has failed", [failed, version.writer, reader]
+      )
+    }
+  }
+
+  // MARK: Transactions
+
+  private mutating func checkTransactions() {
+    // For each key, its first step in the current transaction.
+    var firstSteps = [Int](repeating: -1, count: history.keys.count)
+    var isWritten = [Bool](repeating: false, count: history.versions.count)
+    // For the absence of each key, and then for each state, a transaction that has read it and then written the key.
+    var updaters = [Int32](
+      repeating: -1, count: firstSteps.count + max(history.nodes.count, history.versions.count))
+    for place in history.transactions.indices where history.transactions[place].isCommitted {
+      let transaction = Int32(place)
+      for index in history.steps(of: place) {
+        let step = history.steps[index]
+        let key = Int(step.key)
+        if step.previous < 0 { firstSteps[key] = index }
+        if step.kind == .read { check(read: step, by: transaction, isWritten) }
+        guard step.kind == .write else { continue }
+        isWritten[Int(step.target)] = true
+        let first = history.steps[firstSteps[key]]
+        guard first.kind == .read else { continue }
+        let state = first.target < 0 ? key : firstSteps.count + Int(first.target)
+        let other = updaters[state]
+        updaters[state] = transaction
+        guard other >= 0, other != transaction else { continue }
+        note(.lostUpdate) {
+          let both = "\($0.label(other)) and \($0.label(transaction)) both read \($0.words(read: first))"
+          return (
+            "\(both), and then both changed it, so one of them worked on an outdated value", [other, transaction]
+          )
+        }
+      }
+    }
+  }
+
+  /// - Parameter isWritten: for each version of the reader, whether it has written it before this step.
+  private mutating func check(read: Transactions.Step, by reader: Int32, _ isWritten: [Bool]) {
+    let version = history.version(read: read.target)
+    let writer = history.committedWriter(of: version)
+    if version >= 0, !history.hasLists { checkOrigin(of: version, readBy: reader) }
+    if writer == reader, !isWritten[Int(version)] {
+      note(.futureRead) { ("\($0.label(reader)) read \($0.words(version)) before it wrote that itself", [reader]) }
+    }
+    if writer >= 0, writer != reader, !history.versions[Int(version)].isLast {
+      note(.g1b) {
+        let state = "\($0.label(reader)) read \($0.words(read: read))"
+        return (
+          "\(state), an intermediate state: \($0.label(writer)) changed it again before it committed",
+          [writer, reader]
+        )
+      }
+    }
+    guard let earlier = contradicted(by: read) else { return }
+    note(.internal) {
+      let own = earlier.kind == .read ? "read \($0.words(read: earlier))" : "written \($0.words(earlier.target))"
+      return ("\($0.label(reader)) read \($0.words(read: read)), although it had \(own) before", [reader])
+    }
+  }
+
+  /// The earlier step of the same transaction with which a read does not agree.
+  private func contradicted(by read: Transactions.Step) -> Transactions.Step? {
+    var (target, previous) = (read.target, read.previous)
+    while previous >= 0 {
+      let step = history.steps[Int(previous)]
+      previous = step.previous
+      if step.kind == .read { return step.target == target ? nil : step }
+      guard step.kind == .write else { continue }
+      guard history.version(read: target) == step.target else { return step }
+      guard history.hasLists else { return nil }
+      target = history.nodes[Int(target)].parent
+    }
+    return nil
+  }
+}

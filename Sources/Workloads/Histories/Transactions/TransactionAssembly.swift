@@ -1,0 +1,268 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineTelemetry
+
+extension Transactions {
+  /// The operations `txn` of a run.
+  ///
+  /// - Parameter processes: the names of the run's processes.
+  /// - Throws: if clients have reported what no transaction is. The place is the index of the event.
+  package init(_ events: [HistoryEvent], processes: [String]) throws(Malformed) {
+    var assembly = TransactionAssembly(.run)
+    for (place, event) in events.enumerated() where event.name == "txn" {
+      var record = HistoryRecord(event, by: processes[event.process], at: place)
+      // The threads of a client have no common order.
+      if let thread = event.fields.first(where: { $0.name == "thread" }) {
+        record.process = .text("process \(thread.value) of \(record.process)")
+      }
+      try assembly.add(record, hasSteps: false)
+    }
+    self = try assembly.finish()
+  }
+
+  /// The transactions in a file.
+  package init(_ reader: HistoryReader) throws(HistoryError) {
+    var (reader, assembly) = (reader, TransactionAssembly(reader.order))
+    // The last value that was read as steps, which can be that of an event of the nemesis.
+    var place = -1
+    while let record = try reader.next(takesValue: { scanner throws(HistoryError) in
+      guard try assembly.readSteps(from: &scanner) else { return false }
+      place = scanner.position
+      return true
+    }) {
+      do { try assembly.add(record, hasSteps: place > record.place) } catch {
+        throw reader.scanner.error(error.message, at: error.place)
+      }
+    }
+    do { self = try assembly.finish() } catch { throw reader.scanner.error(error.message, at: error.place) }
+  }
+}
+
+/// Assembles transactions from their records.
+private struct TransactionAssembly {
+  private struct Invocation {
+    var steps = WrittenSteps()
+    var call: Int64 = 0
+    var process = 0
+    var number: UInt64 = 0
+    var ordinal = 0
+    var place = 0
+    var line = 0
+  }
+
+  private var history = Transactions()
+  private var pairing: Pairing
+  /// Those of the current record.
+  private var steps = WrittenSteps()
+  /// The open transactions, and free entries whose arrays are used again.
+  private var invocations: [Invocation] = []
+  private var free: [Int] = []
+  /// For each process, its last transaction that has not failed, and the ordinal of that one's outcome.
+  private var tails: [(transaction: Int32, ordinal: Int)] = []
+  /// For each key, the last step that has it, and the last version that was written.
+  private var last: ContiguousArray<(step: Int32, version: Int32)> = []
+  /// Transactions of unknown outcome that have reported reads. These count only if the transaction has committed.
+  private var uncertain: [(transaction: Int, steps: WrittenSteps)] = []
+  private var hasRegisters = false
+
+  init(_ order: Pairing.Order) {
+    pairing = Pairing(order)
+    history.hasTimes = order == .run
+  }
+
+  mutating func readSteps(from scanner: inout HistoryScanner) throws(HistoryError) -> Bool {
+    try steps.read(from: &scanner, &history.codes)
+  }
+
+  /// - Parameter hasSteps: whether `readSteps` has taken the record's value.
+  mutating func add(_ record: borrowing HistoryRecord, hasSteps: Bool) throws(Malformed) {
+    let process = try pairing.advance(to: record)
+    let wrong = hasSteps ? nil : steps.set(to: record.value ?? .null, &history.codes)
+    var isImplied = false
+    let slot: Int
+    if case .outcome = record.kind {
+      switch try pairing.close(record, by: process) {
+      case .invoked(let known): slot = known
+      case .implied(let call):
+        slot = begin(record, by: process, at: call)
+        isImplied = true
+      }
+    } else {
+      slot = begin(record, by: process, at: pairing.moment)
+      try pairing.open(record, by: process, as: slot)
+      history.hasInvocations = true
+    }
+    // Without success, an outcome need not repeat the steps.
+    if let wrong, record.kind == .invoke || record.kind == .outcome(.ok) || isImplied {
+      throw Malformed(
+        "found \(wrong.brief) in a transaction; expected a list of steps such as [r, x, [1, 2]], [append, x, 3] or [w, x, 3]",
+        at: record.place)
+    }
+    guard case .outcome(let outcome) = record.kind else { return swap(&steps, &invocations[slot].steps) }
+    if wrong != nil { swap(&steps, &invocations[slot].steps) }
+    if record.number == nil { invocations[slot].number = UInt64(clamping: record.event ?? Int64(record.ordinal)) }
+    invocations[slot].place = record.place
+    try end(slot, outcome, ordinal: record.ordinal)
+  }
+
+  private mutating func begin(_ record: borrowing HistoryRecord, by process: Int, at call: Int64) -> Int {
+    if free.isEmpty {
+      free.append(invocations.count)
+      invocations.append(Invocation())
+    }
+    let slot = free.removeLast()
+    invocations[slot].call = call
+    invocations[slot].process = process
+    invocations[slot].number = record.number ?? UInt64(clamping: record.event ?? Int64(record.ordinal))
+    invocations[slot].ordinal = record.ordinal
+    invocations[slot].place = record.place
+    invocations[slot].line = record.line
+    return slot
+  }
+
+  /// Adds the transaction that has `steps`.
+  private mutating func end(_ slot: Int, _ outcome: OutcomeKind, ordinal: Int) throws(Malformed) {
+    let (process, place) = (invocations[slot].process, invocations[slot].place)
+    guard history.steps.count + steps.steps.count < 1 << 30, history.count < 1 << 29 else {
+      throw Malformed("found more than 500 million transactions; expected fewer", at: place)
+    }
+    let index = Int32(history.count)
+    var transaction = Transactions.Transaction(
+      call: invocations[slot].call, end: outcome == .ok ? pairing.moment : .max, number: invocations[slot].number,
+      line: Int32(truncatingIfNeeded: invocations[slot].line), firstStep: Int32(history.steps.count),
+      process: Int32(process), outcome: outcome, isCommitted: outcome == .ok)
+    while tails.count <= process { tails.append((-1, 0)) }
+    if process > 0, outcome != .fail {
+      if tails[process].ordinal < invocations[slot].ordinal { transaction.previous = tails[process].transaction }
+      tails[process] = (outcome == .ok ? index : -1, ordinal)
+    }
+    history.transactions.append(transaction)
+    free.append(slot)
+    for step in steps.steps { try add(step, to: index, at: place) }
+    if outcome == .ok {
+      Self.enterReads(steps, of: Int(index), in: &history)
+    } else if outcome == .info, steps.steps.contains(where: \.hasResult) {
+      uncertain.append((Int(index), steps))
+    }
+  }
+
+  @inline(__always)
+  private mutating func add(_ step: WrittenSteps.Step, to transaction: Int32, at place: Int) throws(Malformed) {
+    if step.kind == .append || step.list != nil {
+      history.hasLists = true
+    } else if step.kind == .write || step.value != ValueCodes.null {
+      hasRegisters = true
+    }
+    guard !history.hasLists || !hasRegisters else {
+      throw Malformed(
+        "found both lists and single values; expected either appends and lists, or writes and values", at: place)
+    }
+    let key = history.keys.number(of: step.key)
+    if key == last.count {
+      last.append((-1, -1))
+      history.roots.append(-1)
+    }
+    let previous = exchange(&last[Int(key)].step, with: Int32(history.steps.count))
+    let isOwn = previous >= history.transactions[Int(transaction)].firstStep
+    let version = step.kind == .read ? -1 : try write(step.value, to: key, by: transaction, at: place)
+    history.steps.append(
+      .init(
+        key: key, target: version, previous: isOwn ? previous : -1, kind: step.kind == .read ? .unknownRead : .write
+      ))
+  }
+
+  private mutating func write(_ value: Int64, to key: Int32, by transaction: Int32, at place: Int) throws(Malformed)
+    -> Int32
+  {
+    let version = history.version(value, of: key)
+    let other = Int(history.versions[Int(version)].writer)
+    // A client may try a failed transaction again.
+    if other >= 0, history.transactions[Int(transaction)].outcome == .fail { return version }
+    guard value != ValueCodes.null, other < 0 || history.transactions[other].outcome == .fail else {
+      let what = "\(history.codes.value(of: value).brief) is written to \(history.name(ofKey: key))"
+      throw Malformed("\(what)\(other < 0 ? "" : " a second time"); expected a new value in each write", at: place)
+    }
+    var earlier = exchange(&last[Int(key)].version, with: version)
+    if earlier >= 0, history.versions[Int(earlier)].writer != transaction { earlier = -1 }
+    if earlier >= 0 { history.versions[Int(earlier)].isLast = false }
+    history.versions[Int(version)].writer = transaction
+    history.versions[Int(version)].earlier = earlier
+    history.versions[Int(version)].isLast = true
+    return version
+  }
+
+  private static func enterReads(_ written: borrowing WrittenSteps, of reader: Int, in history: inout Transactions)
+  {
+    let first = Int(history.transactions[reader].firstStep)
+    let isComplete = history.transactions[reader].outcome == .ok
+    for offset in written.steps.indices {
+      let step = written.steps[offset]
+      guard step.kind == .read, isComplete || step.hasResult else { continue }
+      let key = history.steps[first + offset].key
+      var target: Int32 = -1
+      if let list = step.list {
+        for place in list {
+          target = history.node(written.elements[place], after: target, key: key, reader: reader)
+        }
+      } else if step.value != ValueCodes.null {
+        target = history.version(step.value, of: key)
+        history.versions[Int(target)].node = 0
+      }
+      history.steps[first + offset].target = target
+      history.steps[first + offset].kind = .read
+    }
+  }
+
+  mutating func finish() throws(Malformed) -> Transactions {
+    for slot in Set(invocations.indices).subtracting(free).sorted(by: {
+      invocations[$0].ordinal < invocations[$1].ordinal
+    }) {
+      steps = invocations[slot].steps
+      try end(slot, .info, ordinal: .max)
+    }
+    history.processes = pairing.processes.values
+    var unknown = history.transactions.indices.filter { history.transactions[$0].outcome == .info }
+    var isGrowing = true
+    while isGrowing {
+      for transaction in unknown {
+        history.transactions[transaction].isCommitted = history.steps[history.steps(of: transaction)].contains {
+          $0.kind == .write && history.versions[Int($0.target)].node >= 0
+        }
+      }
+      unknown.removeAll { history.transactions[$0].isCommitted }
+      let committed = uncertain.filter { history.transactions[$0.transaction].isCommitted }
+      uncertain.removeAll { history.transactions[$0.transaction].isCommitted }
+      for (transaction, steps) in committed { Self.enterReads(steps, of: transaction, in: &history) }
+      isGrowing = !committed.isEmpty
+    }
+    return history
+  }
+}
+
+extension WrittenSteps.Step {
+  fileprivate var hasResult: Bool { kind == .read && (list != nil || value != ValueCodes.null) }
+}
+
+extension Transactions {
+  @inline(__always)
+  fileprivate mutating func version(_ value: Int64, of key: Int32) -> Int32 {
+    let version = values.number(of: value, in: key)
+    if version == versions.count { versions.append(Version()) }
+    return version
+  }
+
+  /// The node of the list that has one more element than that of `parent`.
+  @inline(__always)
+  fileprivate mutating func node(_ element: Int64, after parent: Int32, key: Int32, reader: Int) -> Int32 {
+    let first = child(of: parent, key: key)
+    var node = first
+    while node >= 0, nodes[Int(node)].element != element { node = nodes[Int(node)].sibling }
+    guard node < 0 else { return node }
+    node = Int32(nodes.count)
+    let version = version(element, of: key)
+    nodes.append(Node(element: element, version: version, parent: parent, sibling: first, reader: Int32(reader)))
+    if parent < 0 { roots[Int(key)] = node } else { nodes[Int(parent)].child = node }
+    if versions[Int(version)].node < 0 { versions[Int(version)].node = node }
+    return node
+  }
+}

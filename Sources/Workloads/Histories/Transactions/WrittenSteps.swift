@@ -1,0 +1,100 @@
+import FaultlineNode
+
+/// The steps of one transaction as an event has them: `[[:append :x 3] [:r :y [1 2]] [:w :z 1]]`.
+struct WrittenSteps {
+  struct Step {
+    enum Kind { case read, write, append }
+
+    let kind: Kind
+    let key: Int64
+    /// The code of the value, unless it is a list.
+    var value = ValueCodes.null
+    /// The list's part of `elements`.
+    var list: Range<Int>?
+  }
+
+  private(set) var steps: ContiguousArray<Step> = []
+  private(set) var elements: ContiguousArray<Int64> = []
+
+  private mutating func clear() {
+    steps.removeAll(keepingCapacity: true)
+    elements.removeAll(keepingCapacity: true)
+  }
+
+  @inline(__always)
+  private static func kind(_ name: HistoryScanner.Word) -> Step.Kind? {
+    switch name {
+    case "r", "read": .read
+    case "append": .append
+    case "w", "write": .write
+    default: nil
+    }
+  }
+
+  /// Returns the part of the value that is no step, or the value itself if it is no list; nil if all is well.
+  mutating func set(to value: Value, _ codes: inout ValueCodes) -> Value? {
+    clear()
+    guard let list = value.list else { return value }
+    for each in list {
+      guard let parts = each.list, parts.count == 3, let kind = parts[0].text.flatMap({ Self.kind(.init($0.utf8)) })
+      else { return each }
+      var step = Step(kind: kind, key: codes.code(of: parts[1]))
+      if kind == .read, let read = parts[2].list {
+        step.list = elements.count..<elements.count + read.count
+        for element in read { elements.append(codes.code(of: element)) }
+      } else {
+        step.value = codes.code(of: parts[2])
+      }
+      steps.append(step)
+    }
+    return nil
+  }
+
+  /// Does the same with the next value of a file, without making a `Value`, which is ten times as fast. Returns false, and consumes
+  /// nothing, if the value does not have the usual form.
+  mutating func read(from scanner: inout HistoryScanner, _ codes: inout ValueCodes) throws(HistoryError) -> Bool {
+    let start = scanner.position
+    clear()
+    var isUsual = scanner.byte == UInt8(ascii: "[")
+    if isUsual { scanner.position += 1 }
+    while isUsual, try scanner.hasMore(before: "]", since: start) { isUsual = try readStep(from: &scanner, &codes) }
+    if !isUsual { scanner.position = start }
+    return isUsual
+  }
+
+  @inline(__always)
+  private mutating func readStep(from scanner: inout HistoryScanner, _ codes: inout ValueCodes) throws(HistoryError)
+    -> Bool
+  {
+    let start = scanner.position
+    guard scanner.byte == UInt8(ascii: "[") else { return false }
+    scanner.position += 1
+    try scanner.blank()
+    guard let name = scanner.letters(), let kind = Self.kind(.init(scanner.bytes[name])),
+      try scanner.hasMore(before: "]", since: start)
+    else { return false }
+    var step = Step(kind: kind, key: try Self.code(&scanner, &codes))
+    guard try scanner.hasMore(before: "]", since: start), scanner.byte != UInt8(ascii: "(") else { return false }
+    if kind == .read, scanner.byte == UInt8(ascii: "[") {
+      let (first, opening) = (elements.count, scanner.position)
+      scanner.position += 1
+      while try scanner.hasMore(before: "]", since: opening) {
+        let before = scanner.position
+        scanner.integers { elements.append($0) }
+        if scanner.position == before { elements.append(try Self.code(&scanner, &codes)) }
+      }
+      step.list = first..<elements.count
+    } else {
+      step.value = try Self.code(&scanner, &codes)
+    }
+    steps.append(step)
+    return try !scanner.hasMore(before: "]", since: start)
+  }
+
+  @inline(__always)
+  private static func code(_ scanner: inout HistoryScanner, _ codes: inout ValueCodes) throws(HistoryError) -> Int64
+  {
+    if let integer = scanner.plainInteger() { return integer }
+    return codes.code(of: try scanner.value())
+  }
+}

@@ -1,0 +1,153 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlinePrimitives
+
+// The value of both is the token with which the client holds the lock, or `null` if it does not.
+extension Function {
+  /// Waits for the lock, and returns its fencing token. A client that holds the lock confirms that it still does. It fails if it cannot
+  /// get or keep the lock.
+  public static let acquire = Function("acquire", of: "lock")
+  /// Gives the lock up, if the client holds it.
+  public static let release = Function("release", of: "lock")
+}
+
+/// Clients compete for one lock. A client holds it from the end of a successful `acquire` until it begins to release it, or until
+/// it learns that it cannot confirm it.
+///
+/// No lock with a lease can keep two clients from holding it, if one of them pauses. With fencing, it only has to give out tokens that
+/// increase, so that a resource can reject the earlier holder (Kleppmann, "How to do distributed locking", 2016).
+package struct Lock: Workload {
+  static let plain = Lock(name: "lock", isFenced: false)
+  static let fenced = Lock(name: "fenced-lock", isFenced: true)
+
+  package let name: String
+  private let isFenced: Bool
+
+  package var functions: [Function] { [.acquire, .release] }
+
+  package func operation(number: UInt64, choices: Choices) -> Operation {
+    Operation(choices.draw(for: number, 0, below: 2) == 0 ? .acquire : .release)
+  }
+
+  package func argument(of operation: Operation, remembering memory: [String: Value]) -> Value? {
+    memory["token"] ?? .null
+  }
+
+  package func remember(_ operation: Operation, _ outcome: Outcome, in memory: inout [String: Value]) {
+    let token = outcome.value == .null ? nil : outcome.value
+    memory["token"] = operation.function == .acquire && outcome.kind == .ok ? token ?? .truth(true) : nil
+  }
+
+  package func check(_ history: History) -> WorkloadVerdict {
+    let grants = history.calls.filter { $0.operation.function == .acquire && $0.isOK }
+    if isFenced, let anomaly = Self.checkTokens(grants.filter { !$0.wasHolding }) { return .violated(anomaly) }
+    if !history.calls.contains(where: { $0.outcome?.argument != nil }) {
+      // Jepsen's clients do not say whether they hold the lock.
+      switch Linearizability(Mutex(hasOwner: isFenced), budget: Linearizability.standardBudget / 10).check(history)
+      {
+      case .linearizable: break
+      case .unexplained(let call): return .violated(Self.explain(call, grants))
+      case .violated, .inconclusive:
+        return .inconclusive("the search for an order of the operations used up its budget")
+      }
+    } else if !isFenced, let anomaly = Self.checkHolders(history) {
+      return .violated(anomaly)
+    }
+    guard Set(grants.map(\.client)).count > 1, Self.isContended(history) else {
+      return .inconclusive(
+        "the lock was not contended: no client asked for it while another one held it, and then got it")
+    }
+    return .held("the lock was granted \(HumanFormat.count(UInt64(grants.count { !$0.wasHolding }), "time"))")
+  }
+
+  private static func checkHolders(_ history: History) -> Anomaly? {
+    // Each grant, with the next operation of its client if the client still held the lock then.
+    var holdings: [(grant: Call, next: Call?)] = []
+    var last: [String: Int] = [:]
+    for call in history.calls where call.outcome?.argument != nil {
+      if let place = last.removeValue(forKey: call.client), call.wasHolding { holdings[place].next = call }
+      guard call.operation.function == .acquire, call.isOK else { continue }
+      last[call.client] = holdings.count
+      holdings.append((call, nil))
+    }
+    func end(_ next: Call) -> Int64 { next.operation.function == .release ? next.call : next.stop }
+    var longest: (grant: Call, next: Call)?
+    for (grant, next) in holdings.sorted(by: { $0.grant.end < $1.grant.end }) {
+      if let longest, grant.end < end(longest.next), grant.client != longest.grant.client {
+        let words = "gave the lock to \(grant.client) while \(longest.grant.client) held it"
+        return Anomaly("one-holder-at-a-time", grant, words, besides: [longest.grant, longest.next])
+      }
+      if let next, end(next) > longest.map({ end($0.next) }) ?? .min { longest = (grant, next) }
+    }
+    return nil
+  }
+
+  private static func checkTokens(_ grants: [Call]) -> Anomaly? {
+    var tokens: [(token: Int64, grant: Call)] = []
+    for grant in grants {
+      let value = grant.outcome?.value ?? .null
+      guard let token = (value["fence"] ?? value).integer else {
+        return Anomaly(
+          "replies-are-valid", grant, "returned \(value.brief) for `acquire`; expected a fencing token")
+      }
+      tokens.append((token, grant))
+    }
+    var latest: (token: Int64, grant: Call)?
+    let sorted = tokens.sorted { $0.token < $1.token }
+    for (place, (token, grant)) in sorted.enumerated() {
+      if place > 0, sorted[place - 1].token == token {
+        let other = sorted[place - 1].grant
+        return Anomaly(
+          "tokens-increase", grant, "gave the token \(token) to both \(other.client) and \(grant.client)",
+          besides: [other])
+      }
+      if let latest, grant.end < latest.grant.call {
+        let words = "gave \(latest.grant.client) the token \(latest.token) after \(grant.client) had got \(token)"
+        return Anomaly("tokens-increase", latest.grant, words, besides: [grant])
+      }
+      if grant.call > latest?.grant.call ?? .min { latest = (token, grant) }
+    }
+    return nil
+  }
+
+  private static func isContended(_ history: History) -> Bool {
+    var interested: Set<String> = []
+    for (call, outcome) in history.events {
+      if call.operation.function == .acquire, outcome == nil {
+        interested.insert(call.client)
+        if interested.count > 1 { return true }
+      } else if call.operation.function == .release || outcome?.kind != .ok {
+        interested.remove(call.client)
+      }
+    }
+    return false
+  }
+
+  private static func explain(_ call: Call, _ grants: [Call]) -> Anomaly {
+    let holder = grants.filter { $0.end <= call.end && $0.place != call.place }.max { $0.end < $1.end }
+    let words =
+      call.operation.function == .acquire
+      ? "gave the lock to \(call.client) while \(holder?.client ?? "another client") held it"
+      : "let \(call.client) release a lock that it did not hold"
+    return Anomaly(
+      "one-holder-at-a-time", call, "\(words), so the history is not linearizable",
+      besides: holder.map { [$0] } ?? [])
+  }
+
+  /// Knossos's model. With an owner, only the holder can release it.
+  private struct Mutex: SequentialSpecification {
+    let hasOwner: Bool
+    var holder: String?
+
+    mutating func apply(_ call: Call) -> Bool {
+      let client = hasOwner ? call.client : ""
+      let acquires = call.operation.function == .acquire
+      return exchange(&holder, with: acquires ? client : nil) == (acquires ? nil : client)
+    }
+  }
+}
+
+extension Call {
+  /// Whether the client held the lock when it began this operation.
+  fileprivate var wasHolding: Bool { outcome?.argument ?? .null != .null }
+}

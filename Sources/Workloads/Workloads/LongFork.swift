@@ -1,0 +1,76 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlinePrimitives
+
+/// Each key is written once, and transactions read a group of keys. No two of them may see the writes in opposite orders. Parallel
+/// snapshot isolation allows that, and snapshot isolation does not (Sovran and others, "Transactional storage for geo-replicated
+/// systems", 2011, section 3.3).
+package struct LongFork: Workload {
+  /// The operations about one group. Any of them can be a write, of the key that has its number.
+  private static let groupSize: UInt64 = 8
+
+  package var name: String { "long-fork" }
+  package var functions: [Function] { [.registerTransaction] }
+  package var otherFunctions: [Function] {
+    [Function("read", of: "registers"), Function("write", of: "registers")]
+  }
+  package var needsFinalReads: Bool { true }
+
+  package func operation(number: UInt64, choices: Choices) -> Operation {
+    guard choices.draw(for: number, 0, below: 2) == 0 else {
+      return Operation(.registerTransaction, value: .list([.list(["w", .integer(Int64(number)), 1])]))
+    }
+    let first = number - number % Self.groupSize
+    let offset = choices.draw(for: number, 1, below: Self.groupSize)
+    let keys = (0..<Self.groupSize).map { Int64(first + ($0 + offset) % Self.groupSize) }
+    return Operation.reads(of: keys, by: .registerTransaction)[0]
+  }
+
+  package func finalReads(after operations: UInt64) -> [Operation] {
+    Operation.reads(of: Array(0..<Int64(operations)), by: .registerTransaction, each: 25 * Int(Self.groupSize))
+  }
+
+  package func check(_ history: History) -> WorkloadVerdict {
+    // The reads of each group, with the keys that they have found.
+    var groups: [[(call: Call, found: Set<Value>)]] = []
+    var places: [Set<Value>: Int] = [:]
+    var acknowledged: [Value: Call] = [:]
+    for call in history.calls where call.isOK {
+      let steps = (call.outcome?.value?.elements ?? []).map(\.elements)
+      guard steps.allSatisfy({ $0.count == 3 }) else {
+        return .violated(
+          Anomaly(
+            "replies-are-valid", call, "returned \(call.outcome?.value?.brief ?? ""); expected a list of steps"))
+      }
+      for step in steps where step[0] == "w" { acknowledged[step[1]] = call }
+      guard steps.allSatisfy({ $0[0] == "r" }) else { continue }
+      if call.isFinal,
+        let lost = steps.first(where: { $0[2] == .null && acknowledged[$0[1]]?.end ?? .max < call.call })
+      {
+        let words = "lacks key \(lost[1]) at the end, although its write was acknowledged"
+        return .violated(
+          Anomaly("no-write-is-lost", call, words, besides: [acknowledged[lost[1]]].compactMap(\.self)))
+      }
+      let keys = Set(steps.map { $0[1] })
+      if places[keys] == nil {
+        places[keys] = groups.count
+        groups.append([])
+      }
+      groups[places[keys] ?? 0].append((call, Set(steps.filter { $0[2] != .null }.map { $0[1] })))
+    }
+    var partial = 0
+    for reads in groups.map({ $0.sorted { $0.found.count < $1.found.count } }) {
+      for (first, second) in zip(reads, reads.dropFirst()) where !first.found.isEmpty {
+        partial += 1
+        guard let own = first.found.subtracting(second.found).map(\.description).min(),
+          let other = second.found.subtracting(first.found).map(\.description).min()
+        else { continue }
+        let words =
+          "showed \(second.call.client) the write of key \(other) without that of key \(own), and \(first.call.client) the opposite"
+        return .violated(Anomaly("no-long-fork", second.call, words, besides: [first.call]))
+      }
+    }
+    guard partial > 0 else { return .inconclusive("not checked: no two reads of a group have both seen a write") }
+    return .held("\(HumanFormat.count(UInt64(partial), "pair")) of reads checked")
+  }
+}

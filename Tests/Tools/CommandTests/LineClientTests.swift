@@ -1,0 +1,118 @@
+import Foundation
+import Testing
+
+@Suite("Clients that stay alive", .enabled(if: ServerRun.isPossible))
+struct LineClientTests {
+  /// - Parameter answer: Python that sets `outcome` for each `operation`. `store` is a dictionary.
+  private static func run(_ answer: String, _ settings: String...) throws -> (
+    answer: Tool.Answer, files: [String: String]
+  ) {
+    try Tool.within { folder in
+      let source = """
+        import json, sys, time
+        store = {}
+        for line in sys.stdin:
+            operation = json.loads(line)
+            if operation["f"] == "put": store[operation["key"]] = operation["value"]
+            outcome = {"type": "ok", "value": store.get(operation.get("key"))}
+            \(answer)
+            print(json.dumps(outcome), flush=True)
+        """
+      let scenario = """
+        {faultline: 1, name: run, duration: 5s, expect: [safety, linearizable], workload: {type: register, keys: 1, think: 100ms},
+        cluster: {nodes: 1, program: server, server: {command: sleep 99, client: {command: \(ServerRun.python) -S /scenario/client.py}}}}
+        """
+      try source.write(toFile: "\(folder)/client.py", atomically: true, encoding: .utf8)
+      try scenario.write(toFile: "\(folder)/run.yaml", atomically: true, encoding: .utf8)
+      let answer = try Tool.run(["run", "run.yaml"] + settings.flatMap { ["--set", $0] }, in: folder)
+      let files = try Tool.files(in: folder).map {
+        (URL(fileURLWithPath: $0.key).lastPathComponent, String(decoding: $0.value, as: UTF8.self))
+      }
+      return (answer, Dictionary(files) { first, _ in first })
+    }
+  }
+
+  @Test("One process answers all operations")
+  func staysAlive() throws {
+    let run = try Self.run("pass")
+    #expect(run.answer.status == 0 && run.answer.text.contains("50 invoked · 50 ok"), "\(run.answer.text)")
+  }
+
+  @Test("A client that does not answer in time is started again, and an operation that it never got has failed")
+  func timeout() throws {
+    let run = try Self.run(
+      "if 2 < time.monotonic() % 100 < 2.2: time.sleep(99)", "workload={type: register, rate: 30/s}",
+      "expect=[safety]")
+    let history = try #require(run.files["history.jsonl"]).split(separator: "\n")
+    #expect(history.count { $0.contains(#""type":"info""#) && $0.contains("timeout") } == 1)
+    #expect(history.contains { $0.contains(#""type":"fail""#) && $0.contains("the client was busy") })
+    #expect(history.last?.contains(#""type":"ok""#) == true)
+  }
+
+  @Test(
+    "A client's own assertion is a violation with its message, and so is an answer that is no outcome",
+    arguments: [
+      (
+        #"assert not store, "the store is not empty""#, "broke client-assertion",
+        "c1 reported: the store is not empty"
+      ),
+      (#"outcome = {"type": "violation", "error": "too old"}"#, "broke client-assertion", "c1 reported: too old"),
+      (
+        #"outcome["type"] = "done""#, "broke history-is-valid",
+        "expected a JSON object with the `type` ok, fail, info or violation"
+      ),
+    ])
+  func violations(answer: String, invariant: String, words: String) throws {
+    let run = try Self.run(answer)
+    #expect(
+      run.answer.status == 1 && run.answer.text.contains(invariant) && run.answer.text.contains(words),
+      "\(run.answer.text)")
+  }
+
+  /// Each client keeps lists of its own, so the transactions of two clients miss each other.
+  private static let lists = """
+    outcome["value"] = [[f, k, store.setdefault(k, []).append(v) or v if f == "append" else list(store.get(k, []))] \
+    for f, k, v in operation["value"]]; time.sleep(0.05)
+    """
+
+  @Test("An anomaly of transactions is explained in the verdict, in a file and on the page")
+  func anomaly() throws {
+    let run = try Self.run(
+      Self.lists, "workload={type: list-append, clients: 2, think: 10ms}", "expect=[serializable]")
+    #expect(
+      run.answer.status == 1 && run.answer.text.contains("missed serializable: incompatible-order"),
+      "\(run.answer.text)")
+    #expect(run.files["anomaly.txt"]?.contains("which rules out read-") == true)
+    #expect(run.files["report.html"]?.contains("<h2>incompatible-order</h2>") == true)
+  }
+
+  @Test(
+    "Transactions that never meet, or that are not read after the last fault, are inconclusive",
+    arguments: [
+      ("seed=1", "no two transactions used a key at the same time"),
+      ("faults=[{at: 4s, for: 1s, pause: c1}]", "the run has no final reads"),
+    ])
+  func doubts(setting: String, words: String) throws {
+    let run = try Self.run(
+      Self.lists, "workload={type: list-append, think: 10ms}", "expect=[serializable]", setting)
+    #expect(run.answer.status == 2 && run.answer.text.contains(words), "\(run.answer.text)")
+  }
+
+  @Test(
+    "A scenario that cannot be run or judged is refused",
+    arguments: [
+      ("list-append", "{ready: redis}", "[safety]", "nothing says what the transactions promise"),
+      ("watch", "{ready: redis}", "[safety]", "the ready client 'redis' does not have these operations"),
+      ("bank", "{ready: redis}", "[serializable]", "this is about transactions of reads and writes"),
+      (
+        "bank", "{ready: redis, options: {prot: 1}}", "[safety]",
+        "the client has no such option; expected port or lease"
+      ),
+      ("bank", "{get: {command: x}}", "[safety]", "this workload needs a client that stays alive"),
+    ])
+  func refusals(type: String, client: String, expect: String, words: String) throws {
+    let run = try Self.run(
+      "pass", "workload={type: \(type), rate: 9/s}", "cluster.server.client=\(client)", "expect=\(expect)")
+    #expect(run.answer.status == 65 && run.answer.errors.contains(words), "\(run.answer.errors)")
+  }
+}

@@ -1,0 +1,27 @@
+# Debian packages: nginx
+faultline: 1
+name: http-register
+description: The WebDAV module of nginx as a store, whose server crashes.
+duration: 5s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    command: nginx -e stderr -p /data -c nginx.conf
+    files:
+      nginx.conf: |
+        daemon off;
+        pid nginx.pid;
+        events {}
+        http {
+          access_log off;
+          client_body_temp_path bodies;
+          proxy_temp_path bodies; fastcgi_temp_path bodies; uwsgi_temp_path bodies; scgi_temp_path bodies;
+          server { listen 80; root /data; dav_methods PUT DELETE; log_not_found off; }
+        }
+    client: {ready: http}
+network: {latency: 1ms..3ms}
+workload: {type: register, keys: 3, clients: 3, think: 10ms, start: 500ms}
+faults:
+  - {at: 2s, for: 200ms, crash: n1}
+expect: [safety, linearizable]

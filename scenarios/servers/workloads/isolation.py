@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""isolation.py FAULTLINE [DATABASE...]: prints the table of results/isolation.md.
+
+For each database and isolation level, it runs seeds until each anomaly that the level permits has been seen, and shrinks a run of each.
+It exits with 1 if one was not seen within ten seconds of processor time, was not shrunk to four transactions, or if the level's model
+was violated.
+"""
+
+import concurrent.futures
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+FAULTLINE, FOLDER = sys.argv[1], pathlib.Path(__file__).parent
+WEAK = ["lost-update", "internal", "G-single-item", "G-nonadjacent-item", "G2-item"]
+COLUMNS = ["G0", "G1a", "G1b", "G1c"] + WEAK
+# The model that each level has to satisfy, and the anomalies that it permits (github.com/ept/hermitage).
+LEVELS = [
+    ("postgres", "read uncommitted", "strong-session-monotonic-atomic-view", WEAK),
+    ("postgres", "read committed", "strong-session-monotonic-atomic-view", WEAK),
+    ("postgres", "repeatable read", "strong-snapshot-isolation", ["G2-item"]),
+    ("postgres", "serializable", "strict-serializable", []),
+    ("mariadb", "read uncommitted", "strong-read-uncommitted", ["G1a", "G1b", "G1c"] + WEAK),
+    ("mariadb", "read committed", "strong-session-monotonic-atomic-view", WEAK),
+    ("mariadb", "repeatable read", "strong-read-committed", WEAK),
+    ("mariadb", "serializable", "strict-serializable", []),
+]
+SECONDS, TRANSACTIONS, SEEDS = 10, 4, 12
+
+
+def faultline(*arguments):
+    return subprocess.run([FAULTLINE, *map(str, arguments)], capture_output=True, text=True).stdout
+
+
+def row(database, level, model, permitted):
+    scenario = [FOLDER / f"{database}.yaml", "--set", f"cluster.server.client.options.isolation={level}", "--set", "workload.rate=300/s"]
+    # The hosts of a run share one processor and never sleep, so its real time is at least its processor time.
+    seconds, seen, sizes, is_held = 0, {}, {}, True
+    with tempfile.TemporaryDirectory() as out:
+        for seed in range(1, SEEDS + 1):
+            if seed > 3 and all(sizes.get(name, 99) <= TRANSACTIONS for name in permitted):
+                break
+            began = time.monotonic()
+            faultline("run", *scenario, "--seed", seed, "--out", f"{out}/{seed}", "--no-report", "--no-gzip")
+            seconds += time.monotonic() - began
+            history = next(pathlib.Path(out).glob(f"{seed}/*/*/history.jsonl"))
+            lines = faultline("check", history, "--format", "json", "--guarantee", f"{model},serializable").splitlines()
+            own, strongest = map(json.loads, lines)
+            is_held &= own["verdict"] == "held"
+            for name in (proof["name"] for proof in strongest["anomalies"]):
+                seen.setdefault(name, seconds)
+                if name not in permitted or sizes.get(name, 99) <= TRANSACTIONS:
+                    continue
+                small = pathlib.Path(out, "small.yaml")
+                expect = f"expect=[{{without: {name}}}]"
+                faultline("shrink", *scenario, "--seed", seed, "--set", expect, "--jobs", 1, "--budget", "5s", "--out", small)
+                if only := re.search(r"only: \[(.*?)\]", small.read_text(), re.DOTALL):
+                    sizes[name] = min(sizes.get(name, 9999), len(only[1].split(",")))
+    cells = [f"{seen[name]:.1f} s, {sizes.get(name, '?')}" if name in seen else "**missed**" if name in permitted else "" for name in COLUMNS]
+    is_right = is_held and all(
+        seen.get(name, 99) <= SECONDS and sizes.get(name, 99) <= TRANSACTIONS if name in permitted else name not in seen for name in COLUMNS
+    )
+    return is_right, "| " + " | ".join([database, level, model if is_held else f"**not** {model}"] + cells) + " |"
+
+
+print("| " + " | ".join(["database", "level", "holds"] + COLUMNS) + " |\n" + "|---" * (3 + len(COLUMNS)) + "|", flush=True)
+status = 0
+with concurrent.futures.ThreadPoolExecutor(2) as pool:
+    for is_right, line in pool.map(lambda each: row(*each), [each for each in LEVELS if each[0] in sys.argv[2:] or not sys.argv[2:]]):
+        print(line, flush=True)
+        status |= not is_right
+sys.exit(status)

@@ -1,0 +1,26 @@
+# Debian packages: mariadb-server python3-pymysql
+faultline: 1
+name: mariadb-transactions
+description: Clients of MariaDB append to lists in serializable transactions.
+duration: 3s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    setup: mkdir db
+    command: mariadbd --defaults-file=/data/my.cnf
+    files:
+      my.cnf: |
+        [mariadbd]
+        datadir = /data/db
+        socket = /run/mariadb.sock
+        skip_grant_tables
+        skip_name_resolve
+        innodb_log_file_size = 4M
+        innodb_buffer_pool_size = 16M
+        key_buffer_size = 1M
+        aria_pagecache_buffer_size = 1M
+    client: {ready: mariadb, options: {isolation: serializable}}
+network: {latency: 500us}
+workload: {type: list-append, clients: 8, rate: 500/s, start: 1s}
+expect: [safety, strict_serializable]

@@ -1,0 +1,21 @@
+# conda-forge packages, in /opt/mongodb: mongodb pymongo
+faultline: 1
+name: mongodb-bank
+description: Clients move money in transactions of MongoDB, whose primary crashes.
+duration: 30s
+cluster:
+  nodes: 3
+  program: server
+  server:
+    folder: ..
+    environment: {PATH: '/opt/mongodb/bin:/usr/bin:/bin'}
+    command: |
+      if [ ${name} = n1 ]; then python3 /scenario/clients/mongodb.py initiate & fi
+      exec mongod --dbpath /data --replSet set --bind_ip_all --wiredTigerCacheSizeGB 0.25 --quiet
+    leader: {from: Transition to primary complete, until: '"oldState":"PRIMARY"'}
+    client: {ready: mongodb}
+network: {latency: 1ms..3ms}
+workload: {type: bank, clients: 3, think: 100ms, timeout: 3s, start: 8s}
+faults:
+  - {at: 14s, for: 4s, crash: leader}
+expect: [safety]

@@ -1,0 +1,16 @@
+# Debian packages: nats-server
+faultline: 1
+name: nats-log
+description: Logs in a stream of NATS JetStream, whose server crashes.
+duration: 6s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    command: nats-server --jetstream --store_dir /data
+    client: {ready: nats}
+network: {latency: 1ms..3ms}
+workload: {type: kafka, keys: 3, clients: 3, think: 20ms, start: 500ms, stop: 4s, final_reads: 5s}
+faults:
+  - {at: 2s, for: 200ms, crash: n1}
+expect: [safety]

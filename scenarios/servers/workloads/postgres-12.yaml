@@ -1,0 +1,16 @@
+# conda-forge packages, in /opt/postgresql-12.3: postgresql=12.3
+faultline: 1
+name: postgres-12
+description: Serializable transactions of PostgreSQL 12.3 miss each other's inserts (jepsen.io/analyses/postgresql-12.3).
+duration: 6s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    setup: initdb --no-sync --auth=trust --no-locale --wal-segsize=1 && echo 'host all all all trust' >>db/pg_hba.conf
+    command: postgres -c listen_addresses=* -c unix_socket_directories= -c shared_buffers=16MB -c deadlock_timeout=5ms -c log_min_messages=fatal
+    environment: {PATH: '/opt/postgresql-12.3/bin:/usr/bin:/bin', PGDATA: /data/db}
+    client: {ready: postgres}
+network: {latency: 200us..1ms}
+workload: {type: list-append, clients: 8, rate: 400/s, start: 1s, steps: 8, active_keys: 3, writes_per_key: 4}
+expect: [safety, serializable]

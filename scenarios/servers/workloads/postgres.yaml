@@ -1,0 +1,20 @@
+# Debian packages: postgresql python3-psycopg2
+faultline: 1
+name: postgres-transactions
+description: Clients of PostgreSQL append to lists in serializable transactions.
+duration: 3s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    setup: initdb --no-sync --auth=trust --no-locale --wal-segsize=1 && echo 'host all all all trust' >>db/pg_hba.conf
+    command: >-
+      postgres -c listen_addresses=* -c unix_socket_directories= -c shared_buffers=16MB -c recovery_init_sync_method=syncfs
+      -c deadlock_timeout=5ms -c log_min_messages=fatal
+    environment:
+      PATH: /usr/lib/postgresql/17/bin:/usr/lib/postgresql/16/bin:/usr/lib/postgresql/15/bin:/usr/bin:/bin
+      PGDATA: /data/db
+    client: {ready: postgres, options: {isolation: serializable}}
+network: {latency: 500us}
+workload: {type: list-append, clients: 8, rate: 500/s, start: 1s}
+expect: [safety, strict_serializable]

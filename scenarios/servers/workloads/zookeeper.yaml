@@ -1,0 +1,18 @@
+# Debian packages: zookeeper python3-kazoo
+faultline: 1
+name: zookeeper-set
+description: Clients add to a set in ZooKeeper, whose server crashes.
+duration: 9s
+cluster:
+  nodes: 1
+  program: server
+  server:
+    command: >-
+      java -Xmx128m -XX:TieredStopAtLevel=1 -Dzookeeper.admin.enableServer=false
+      -cp /usr/share/java/slf4j-simple.jar:/usr/share/java/zookeeper.jar org.apache.zookeeper.server.ZooKeeperServerMain 2181 /data 500
+    client: {ready: zookeeper}
+network: {latency: 1ms..3ms}
+workload: {type: set-full, stale_reads: forbidden, clients: 3, think: 50ms, start: 2s}
+faults:
+  - {at: 4s, for: 200ms, crash: n1}
+expect: [safety]
