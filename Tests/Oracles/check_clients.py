@@ -65,7 +65,7 @@ def workload(client, name):
     model = MODELS.get(name, "safety").replace("strict_serializable", "snapshot_isolation" if client == "mongodb" else "strict_serializable")
     plan = f"{{type: {name}, clients: 3, rate: 60/s, timeout: 2s, start: {start}ms, stop: {start + 3000}ms}}"
     expect = "[safety]" if model == "safety" else f"[safety, {model}]"
-    status, summary, _ = run(client, duration=f"{start + 12000}ms", workload=plan, faults="[]", expect=expect)
+    status, summary, _ = run(client, duration=f"{start + 20000}ms", workload=plan, faults="[]", expect=expect)
     return None if "does not have these operations" in summary.get("error", "") else problems(status, summary)
 
 

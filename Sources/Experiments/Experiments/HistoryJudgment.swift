@@ -97,7 +97,7 @@ extension ClientMeasures {
   ///
   /// - Parameter times: when they were to begin.
   func doubts(aboutFinalReadsAt times: [Instant]) -> [String] {
-    let isNeeded = scenario.workload?.operations.base.needsFinalReads == true
+    let isNeeded = scenario.workload?.needsFinalReads == true
     guard let first = times.first else {
       return isNeeded
         ? ["the run has no final reads; let it go on after the operations and the faults have ended"] : []

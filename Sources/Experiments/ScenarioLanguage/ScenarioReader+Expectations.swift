@@ -62,7 +62,14 @@ extension ScenarioReader {
     _ element: Field, _ program: Scenario.ProgramChoice, workload: Bool
   ) throws(ScenarioError) -> Scenario.Expectation {
     guard case .map = element.value.content else {
-      let word = try element.word(of: ExpectationTerms.names)
+      // A list of all models would hide the other expectations.
+      let models = ExpectationTerms.words.filter { $0.expectation.demand != nil }.map(\.name)
+      let expected = alternatives(
+        ExpectationTerms.names.filter { !models.contains($0) } + ["a model such as serializable"])
+      let word = try element.text(expected)
+      guard ExpectationTerms.names.contains(word) else {
+        throw element.mismatch(expected: expected + suggestion(for: word, among: ExpectationTerms.names))
+      }
       guard let plain = ExpectationTerms.words.first(where: { $0.name == word })?.expectation else {
         let sample =
           switch word {

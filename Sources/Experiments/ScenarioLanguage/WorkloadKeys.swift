@@ -106,7 +106,7 @@ extension Scenario.WorkloadPlan {
       Key(
         "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNothing("none") },
         "The time at which clients begin to read everything, or `none`. It must not be before `stop`."
-      ).written { $0.finalReads != nil || $0.operations.base.needsFinalReads }.otherwise("depends on the workload")
+      ).written { $0.finalReads != nil || $0.needsFinalReads }.otherwise("depends on the workload")
         .page("workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
@@ -147,7 +147,9 @@ extension Scenario.WorkloadPlan {
   ///
   /// - Parameter field: the section `workload`.
   mutating func planFinalReads(_ field: Field, in scenario: Scenario) {
-    guard operations.base.needsFinalReads else { return }
+    let isWanted = operations.base.needsFinalReads || scenario.cluster.program.processes?.needsFinalReads == true
+    needsFinalReads = isWanted && isGenerated && !operations.base.finalReads.isEmpty
+    guard needsFinalReads else { return }
     let end = Instant.zero + scenario.duration
     if field.inner("final_reads") == nil {
       if field.inner("stop") == nil { stop = end - (end - start) / 5 }

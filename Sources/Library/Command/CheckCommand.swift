@@ -45,6 +45,9 @@ struct CheckCommand: ParsableCommand {
       valueName: "guarantee"))
   var guarantee: [String] = []
 
+  @Option(help: "The money in all accounts of a bank; by default that of the first read.")
+  var total: Int64?
+
   @Flag(help: "Allow the accounts of a bank to be overdrawn.")
   var allowNegativeBalances = false
 
@@ -121,10 +124,10 @@ struct CheckCommand: ParsableCommand {
     {
       throw ValidationError("--guarantee \(other) is not about \(subject.words)")
     }
-    if initial != nil, !subject.isStore {
-      throw ValidationError("--initial is about a store, and not about \(subject.words)")
+    if initial != nil, case .workload = subject {
+      throw ValidationError("--initial is about a store or registers, and not about \(subject.words)")
     }
-    subject.adjust(allowsDebts: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
+    subject.adjust(total: total, allowsDebts: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
     let check = HistoryCheck(reader: reader, budget: budget) { line.show("judging \(name): \($0) %") }
     return try check.results(subject, guarantees, initial: initial.flatMap(Value.init(typed:)) ?? .null)
   }

@@ -52,8 +52,6 @@ enum HistorySubject {
     self.init(named: name)
   }
 
-  var isStore: Bool { if case .store = self { true } else { false } }
-
   /// The first one is the default, except for a workload.
   var guarantees: [String] {
     switch self {
@@ -64,15 +62,16 @@ enum HistorySubject {
   }
 
   var words: String {
-    if case .workload(let workload) = self {
-      "the workload \(workload.name)"
-    } else {
-      isStore ? "a store" : "transactions"
+    switch self {
+    case .store: "a store"
+    case .transactions: "transactions"
+    case .workload(let workload): "the workload \(workload.name)"
     }
   }
 
-  mutating func adjust(allowsDebts: Bool, isLinearizable: Bool) {
+  mutating func adjust(total: Int64?, allowsDebts: Bool, isLinearizable: Bool) {
     if case .workload(var bank as Bank) = self {
+      bank.total = total
       bank.allowsDebts = allowsDebts
       self = .workload(bank)
     } else if case .workload(var set as FullSet) = self {
@@ -114,7 +113,7 @@ struct HistoryCheck {
         SessionGuarantee(rawValue: $0).map { Self.result(of: $0, history) } ?? linearizability(history, model)
       }
     case .transactions:
-      let transactions = try Transactions(reader)
+      let transactions = try Transactions(reader, initial: initial)
       let isolation = Isolation(transactions, budget: budget)
       return names.compactMap(IsolationModel.init(named:)).map {
         Self.result(of: $0, isolation, count: transactions.count)

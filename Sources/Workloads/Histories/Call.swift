@@ -18,8 +18,8 @@ package struct Call: Sendable {
   package internal(set) var stop = Int64.max
 
   package var isOK: Bool { outcome?.kind == .ok }
-  /// Whether it is one of a run's final reads.
-  package var isFinal: Bool { number >= RequestID.firstFinal }
+  /// Whether it is one of a run's final reads. The reads with which clients watch changes spread have far greater numbers.
+  package var isFinal: Bool { (RequestID.firstFinal..<2 * RequestID.firstFinal).contains(number) }
   /// The node that was asked; nil if the history does not say.
   package var server: String? { outcome?.server ?? operation.server }
 }

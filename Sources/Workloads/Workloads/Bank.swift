@@ -19,6 +19,8 @@ package struct Bank: Workload {
   private var accounts: UInt64 = 8
   /// Whether a balance may be below zero.
   package var allowsDebts = false
+  /// The money in all accounts; nil if the history tells.
+  package var total: Int64?
 
   package var name: String { "bank" }
   package var keys: [Key<Self>] {
@@ -62,8 +64,18 @@ package struct Bank: Workload {
     let count = initial == nil ? nil : first.operation.value?["accounts"]?.integer.map { min(max($0, 0), 1_000) }
     let start =
       count.map { (0..<$0).map { (key: "\($0)", value: Value.integer(initial ?? 0)) } } ?? Self.balances(first)
-    let (names, total) = (Set(start.map(\.key)), start.reduce(Int128(0)) { $0 + Int128($1.value.integer ?? 0) })
+    // A read may leave out empty accounts.
+    let named = transfers.flatMap { [$0.operation.value?["from"], $0.operation.value?["to"]] }.compactMap {
+      $0?.description
+    }
+    let names = Set(start.map(\.key) + named)
+    let total = total.map { Int128($0) } ?? start.reduce(0) { $0 + Int128($1.value.integer ?? 0) }
     for read in reads {
+      guard !Self.balances(read).isEmpty else {
+        return .violated(
+          Anomaly(
+            "replies-are-valid", read, "returned \(read.outcome?.value?.brief ?? "nothing"); expected balances"))
+      }
       let balances = Self.balances(read)
       let sum = balances.reduce(Int128(0)) { $0 + Int128($1.value.integer ?? 0) }
       if let (name, value) = balances.first(where: { !names.contains($0.key) || $0.value.integer == nil }) {

@@ -43,6 +43,10 @@ package struct FullSet: Workload {
     let reads = history.calls.filter { $0.operation.function == .readSet && $0.isOK }.sorted { $0.call < $1.call }
     var (elements, places) = ([Element](), [Value: Int]())
     for call in history.calls where call.operation.function == .addElement && call.outcome?.kind != .fail {
+      if let place = places[call.operation.value ?? .null] {
+        if call.end < elements[place].proof?.end ?? .max { elements[place].proof = call }
+        continue
+      }
       places[call.operation.value ?? .null] = elements.count
       elements.append(Element(addition: call, proof: call.isOK ? call : nil))
     }

@@ -23,7 +23,10 @@ package struct Log: Workload {
   package var name: String { "kafka" }
   package var keys: [Key<Self>] { [Key("keys", \.logs, .keys, "The number of logs.")] }
   package var functions: [Function] { [.send, .poll, .commitOffsets, .listOffsets] }
-  package func finalReads(after operations: UInt64) -> [Operation] { [Operation(.poll, value: names)] }
+  /// A server may limit the messages of a poll, so only an empty one shows the end. Of several, some client gets a second one.
+  package func finalReads(after operations: UInt64) -> [Operation] {
+    Array(repeating: Operation(.poll, value: names), count: Int(min(operations, 8)))
+  }
 
   package var otherFunctions: [Function] {
     (["txn", "assign", "subscribe", "crash", "debug-topic-partitions"] as [StaticText]).map {
@@ -72,7 +75,7 @@ package struct Log: Workload {
       }
       if let anomaly = logs.end(call, outcome) { return .violated(anomaly) }
     }
-    return logs.lostMessage().map { .violated($0) } ?? .results(of: history)
+    return logs.verdict
   }
 }
 
@@ -106,15 +109,19 @@ private struct KnownLogs {
     /// The offsets of acknowledged messages, ascending, each with the number of invocations before its acknowledgment.
     var acknowledged: [(offset: Int64, after: Int, send: Call)] = []
     var polled: Set<Int64> = []
-    /// The offsets of which a poll should have returned all messages.
-    var covered: [(offsets: ClosedRange<Int64>, poll: Call)] = []
-    /// The most messages that one poll has returned.
-    var batch = 0
+    /// The polls, each with the offset from which it should have returned all messages, and those that it has returned.
+    var polls: [(from: Int64, offsets: [Int64], call: Call)] = []
+    /// The last final poll that has returned nothing, and where it began.
+    var end: (offset: Int64, call: Call)?
+    /// For each client, its last successful send.
+    var lastSends: [String: (offset: Int64, call: Call)] = [:]
   }
 
   private var logs: [String: Known] = [:]
   private var invocations = 0
-  /// For Jepsen's consumers that were assigned their keys, where each goes on to read.
+  /// Jepsen's consumers that have subscribed, and so can be moved at any time.
+  private var subscribers: Set<String> = []
+  /// For its other consumers, where each goes on to read.
   private var positions: [String: [String: Int64]] = [:]
   /// Jepsen ends a history with polls of everything.
   private var lastPollOfJepsen: Call?
@@ -138,9 +145,9 @@ private struct KnownLogs {
   mutating func end(_ call: Call, _ outcome: Outcome) -> Anomaly? {
     let name = call.operation.function.name
     // After anything but a successful send or poll, a consumer can be anywhere.
-    if outcome.kind != .ok || !["send", "poll", "txn"].contains(name) {
-      positions[call.client] = name == "assign" || name != "subscribe" && positions[call.client] != nil ? [:] : nil
-    }
+    if outcome.kind != .ok || !["send", "poll", "txn"].contains(name) { positions[call.client] = nil }
+    if name == "subscribe" { subscribers.insert(call.client) }
+    if name == "assign" { subscribers.remove(call.client) }
     guard outcome.kind == .ok else { return nil }
     if call.operation.function == .listOffsets {
       return outcome.value?.members.lazy.compactMap { [self] in check($0.value, of: $0.key, call) }.first
@@ -150,11 +157,19 @@ private struct KnownLogs {
       case .send(let key, let message, let offset):
         guard let offset else { continue }
         if let anomaly = enter(message, key, offset, call) { return anomaly }
+        if let last = logs[key]!.lastSends.updateValue((offset, call), forKey: call.client), offset < last.offset,
+          last.call.end < call.call || last.call.place == call.place
+        {
+          let words = "gave \(call.client) the offset \(offset) of \(key) after \(last.offset)"
+          return Anomaly("offsets-ascend", call, words, besides: [last.call])
+        }
         let place = firstAcknowledged(in: key, from: offset)
         logs[key]!.acknowledged.insert((offset, invocations, call), at: place)
       case .poll(let answer):
-        if outcome.value?.list != nil { lastPollOfJepsen = call }
-        let offsets = outcome.argument?.map?.compactMapValues(\.integer) ?? positions[call.client] ?? [:]
+        let isJepsen = outcome.value?.list != nil
+        if isJepsen { lastPollOfJepsen = call }
+        let position = isJepsen && !subscribers.contains(call.client) ? positions[call.client] : nil
+        let offsets = outcome.argument?.map?.compactMapValues(\.integer) ?? position ?? [:]
         for key in Set(offsets.keys).union(answer.members.map(\.key)).sorted() {
           if let anomaly = poll(key, answer[key] ?? .null, from: offsets[key], call) { return anomaly }
         }
@@ -163,19 +178,31 @@ private struct KnownLogs {
     return nil
   }
 
-  /// An acknowledged message that no poll has returned, although one should have.
-  func lostMessage() -> Anomaly? {
+  /// What shows only once the offsets of all messages are known.
+  var verdict: WorkloadVerdict {
+    var (polled, unseen) = (0, 0)
     for (key, log) in logs.sorted(by: { $0.key < $1.key }) {
+      let known = log.messages.keys.sorted()
+      for (from, offsets, call) in log.polls {
+        let first = known.indices.partitioningIndex { known[$0] >= from }
+        guard let (skipped, _) = zip(known[first...], offsets).first(where: { $0 != $1 }) else { continue }
+        return .violated(
+          Anomaly("no-message-is-skipped", call, "skipped offset \(skipped) of \(key), which has a message"))
+      }
       for (offset, _, send) in log.acknowledged where !log.polled.contains(offset) {
-        guard let poll = log.covered.first(where: { $0.offsets.contains(offset) })?.poll ?? lastPollOfJepsen else {
-          continue
-        }
+        unseen += 1
+        guard let poll = log.end.flatMap({ $0.offset <= offset ? $0.call : nil }) ?? lastPollOfJepsen,
+          send.end < poll.call
+        else { continue }
         let words =
           "never returned message \(log.messages[offset] ?? .null), which it had acknowledged at offset \(offset) of \(key)"
-        return Anomaly("no-message-is-lost", poll, words, besides: [send])
+        return .violated(Anomaly("no-message-is-lost", poll, words, besides: [send]))
       }
+      polled += log.polled.count
     }
-    return nil
+    guard polled > 0 else { return .inconclusive("not checked: no poll has returned a message") }
+    return .held(
+      "\(HumanFormat.count(UInt64(polled), "message")) polled, and \(unseen) acknowledged but never polled")
   }
 
   private func firstAcknowledged(in key: String, from offset: Int64) -> Int {
@@ -226,13 +253,12 @@ private struct KnownLogs {
       next = offset == .max ? offset : offset + 1
       logs[key]!.polled.insert(offset)
     }
-    guard let next, let log = logs[key].map({ (batch: $0.batch, count: pairs.elements.count) }) else { return nil }
-    positions[call.client]?[key] = next
-    logs[key]!.batch = max(log.batch, log.count)
-    // A server may limit the messages of a poll. A final one that has fewer than another one has reached the end.
-    let isAtEnd = call.isFinal && (log.count == 0 || log.count < log.batch)
-    if let first, isAtEnd || log.count > 0 {
-      logs[key]!.covered.append((first...(isAtEnd ? .max : max(first, next - 1)), call))
+    let offsets = pairs.elements.compactMap { $0.elements[0].integer }
+    if let next { positions[call.client, default: [:]][key] = next }
+    if !offsets.isEmpty {
+      logs[key]?.polls.append((first ?? offsets[0], offsets, call))
+    } else if call.isFinal, let first {
+      logs[key]?.end = (first, call)
     }
     return nil
   }

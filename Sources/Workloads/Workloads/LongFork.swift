@@ -27,7 +27,25 @@ package struct LongFork: Workload {
   }
 
   package func finalReads(after operations: UInt64) -> [Operation] {
-    Operation.reads(of: Array(0..<Int64(operations)), by: .registerTransaction, each: 25 * Int(Self.groupSize))
+    Operation.reads(of: Array(0..<Int64(operations)), by: .registerTransaction, each: 6 * Int(Self.groupSize))
+  }
+
+  private static func unwrittenValue(in history: History) -> Anomaly? {
+    let steps = history.calls.filter { $0.outcome?.kind != .fail }.flatMap { $0.operation.value?.elements ?? [] }
+      .map(\.elements)
+    let written = Set(steps.filter { $0.first == "w" }.map { $0.dropFirst() })
+    // A history without any write shows only its reads.
+    guard history.calls.contains(where: { $0.operation.value?.elements.first?.elements.first == "w" }) else {
+      return nil
+    }
+    for call in history.calls where call.isOK {
+      let reads = (call.outcome?.value?.elements ?? []).map(\.elements).filter { $0[0] == "r" && $0[2] != .null }
+      guard let read = reads.first(where: { !written.contains($0.dropFirst()) }) else { continue }
+      return Anomaly(
+        "nothing-invented", call,
+        "returned \(read[2]) for key \(read[1]), which nobody has written, or whose write has failed")
+    }
+    return nil
   }
 
   package func check(_ history: History) -> WorkloadVerdict {
@@ -70,6 +88,7 @@ package struct LongFork: Workload {
         return .violated(Anomaly("no-long-fork", second.call, words, besides: [first.call]))
       }
     }
+    if let anomaly = Self.unwrittenValue(in: history) { return .violated(anomaly) }
     guard partial > 0 else { return .inconclusive("not checked: no two reads of a group have both seen a write") }
     return .held("\(HumanFormat.count(UInt64(partial), "pair")) of reads checked")
   }

@@ -19,7 +19,7 @@ package struct Queue: Workload {
   static let total = Queue(name: "total-queue", isAtLeastOnce: true)
 
   package let name: String
-  private let isAtLeastOnce: Bool
+  package let isAtLeastOnce: Bool
 
   package var functions: [Function] { [.enqueue, .dequeue, .drain] }
   package var needsFinalReads: Bool { true }
@@ -57,9 +57,10 @@ package struct Queue: Workload {
     }
     let delivered = "\(HumanFormat.count(UInt64(deliveries.count), "element")) delivered"
     let takes = history.calls.filter { $0.operation.function != .enqueue }
-    guard let drain = takes.last(where: { $0.operation.function == .drain && $0.isOK }) else {
-      // Jepsen's checker `queue` is used without a drain.
-      guard history.isNumbered || isAtLeastOnce || deliveries.isEmpty else {
+    // Jepsen's tests of a total queue may end with dequeues instead, and its checker `queue` needs no drain.
+    let ending = history.isNumbered || !isAtLeastOnce ? nil : takes.last
+    guard let drain = takes.last(where: { $0.operation.function == .drain && $0.isOK }) ?? ending else {
+      guard history.isNumbered || deliveries.isEmpty else {
         return .held("\(delivered); without a drain, no loss shows")
       }
       return .inconclusive("not checked for lost elements: no drain has succeeded")
@@ -73,7 +74,7 @@ package struct Queue: Workload {
     guard let first = lost.first else {
       return deliveries.isEmpty ? .inconclusive("not checked: no element was delivered") : .held(delivered)
     }
-    let unknown = isAtLeastOnce ? [] : takes.filter { $0.end == .max }
+    let unknown = takes.filter { $0.end == .max && (!isAtLeastOnce || $0.operation.function == .drain) }
     guard !unknown.contains(where: { $0.operation.function == .drain }) else {
       return .inconclusive(
         "\(HumanFormat.count(UInt64(lost.count), "element")) may have been taken by a drain of unknown outcome")

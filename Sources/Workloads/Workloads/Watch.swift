@@ -94,6 +94,7 @@ package struct Watch: Workload {
       }
     }
     let known = changes.sorted { $0.key < $1.key }
+    if let anomaly = Self.checkOrder(known) { return .violated(anomaly) }
     let compactions = history.calls.filter { $0.operation.function == .compact && $0.outcome?.kind != .fail }
     if let anomaly = watches.lazy.compactMap({ Self.check($0, known, compactions) }).first {
       return .violated(anomaly)
@@ -101,6 +102,28 @@ package struct Watch: Workload {
     let events = watches.reduce(0) { $0 + $1.events.count }
     guard events > 0 else { return .inconclusive("not checked: no watch has returned an event") }
     return .held("\(HumanFormat.count(UInt64(events), "event")) checked")
+  }
+
+  /// Each write has one revision, and revisions follow real time.
+  private static func checkOrder(_ known: [(key: Int64, value: Change)]) -> Anomaly? {
+    var revisions: [[Value]: (revision: Int64, call: Call)] = [:]
+    var latest: (revision: Int64, call: Call)?
+    for (revision, change) in known {
+      if change.value != .null,
+        let other = revisions.updateValue((revision, change.call), forKey: [change.key, change.value])
+      {
+        let words = "has a duplicate: \(change.words) is at both revision \(other.revision) and \(revision)"
+        return Anomaly("events-are-ordered", change.call, words, besides: [other.call])
+      }
+      if let latest, change.call.end < latest.call.call {
+        let words = "gave a change the revision \(latest.revision) after it had reached \(revision)"
+        return Anomaly("events-are-ordered", latest.call, words, besides: [change.call])
+      }
+      if change.call.operation.function != .watch, change.call.call > latest?.call.call ?? .min {
+        latest = (revision, change.call)
+      }
+    }
+    return nil
   }
 
   /// - Parameter known: all changes, in the order of their revisions.

@@ -77,7 +77,7 @@ package final class MachineObserver {
   /// Lines for the log.
   package var notes: [String] = []
   package var crashPoints: [CrashPoint] = []
-  /// A short write does not count.
+  /// A short write counts too. Linux makes one if the disk is full, so a program may stop at it.
   package var hasFailedCall = false
 
   package init(of node: NodeID = NodeID(0), _ places: WatchedPlaces = WatchedPlaces()) {
@@ -163,7 +163,7 @@ package final class MachineObserver {
       let error = errors.last(where: { $0.calls.contains(call) && place.matches($0.path) })
     else { return 0 }
     news.append(.callFailed)
-    if error.outcome != .short { hasFailedCall = true }
+    hasFailedCall = true
     let outcome = error.outcome == .short ? "takes half of its bytes" : "fails with \(error.outcome.rawValue)"
     // A program may repeat the call without end.
     if notes.count < 10 { notes.append("(\(place.subject) \(outcome))") }

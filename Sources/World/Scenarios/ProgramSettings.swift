@@ -56,6 +56,8 @@ package protocol VariedSettings: ProgramSettings {
 package protocol ProcessSettings: VariedSettings {
   /// Why this machine cannot run a valid scenario, such as a program that is not installed; nil if it can.
   var obstacle: String? { get }
+  /// Whether each workload ends with final reads, unless the scenario says otherwise.
+  var needsFinalReads: Bool { get }
   /// Whether the processes run in real time.
   var isRealTime: Bool { get }
   /// Why they do although the scenario does not ask for it; nil if they do not.

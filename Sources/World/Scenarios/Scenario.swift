@@ -156,6 +156,8 @@ package struct Scenario: Hashable, Sendable {
     package var stop: Instant
     /// When clients begin to read everything; nil if they do not.
     package var finalReads: Instant?
+    /// Whether the run proves too little without them.
+    package var needsFinalReads = false
     /// The time over which the final reads are spread; nil if one begins every 10 ms.
     package var readingTime: Nanoseconds?
     /// The numbers of the operations that are invoked, in ascending order; nil for all.
@@ -182,7 +184,7 @@ package struct Scenario: Hashable, Sendable {
 
     /// Lets the final reads of a workload that needs them take half of the time that is left.
     package mutating func spreadFinalReads(until end: Instant) {
-      readingTime = operations.base.needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
+      readingTime = needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
     }
   }
 

@@ -309,7 +309,7 @@ extension HostileInput {
       "a mistyped expectation",
       expect("[safty]"),
       "5:10: expect: found 'safty'; expected safety, linearizable, read_your_writes, monotonic_reads, "
-        + "monotonic_writes, committed_reads, recovers, converges, heals, measure or sometimes; did you mean 'safety'?"
+        + "monotonic_writes, committed_reads, equal_replicas, recovers, converges, heals, measure, sometimes, without or a model such as serializable; did you mean 'safety'?"
     ),
     .init(
       "an expectation twice",

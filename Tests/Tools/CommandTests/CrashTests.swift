@@ -93,13 +93,14 @@ struct CrashTests {
     }
   }
 
-  @Test("A short write is no reason to exit, and a file cannot have any size")
-  func noExcuse() throws {
+  @Test("A program may stop at a short write, and a file cannot have any size")
+  func shortWrite() throws {
     let program =
       "file = os.open('f', os.O_RDWR | os.O_CREAT); print(attempt(os.pwrite, file, b'x', 2**63 - 2)); assert os.write(file, b'12') == 2"
     let run = try ServerRun(
       "sleep(1); " + program, "faults=[{at: 1ms, for: 2s, io_error: {nodes: n1, error: short}}]")
-    #expect(run.answer.status == 1 && run.lines.contains("EFBIG"))
+    #expect(
+      run.answer.status == 0 && run.lines.contains("EFBIG") && run.lines.contains("AssertionError"), "\(run.text)")
   }
 
   @Test("The verdict says what a loss of power has taken, also from a node that was down")

@@ -35,18 +35,19 @@ struct LineClientTests {
   @Test("One process answers all operations")
   func staysAlive() throws {
     let run = try Self.run("pass")
-    #expect(run.answer.status == 0 && run.answer.text.contains("50 invoked · 50 ok"), "\(run.answer.text)")
+    // The last one is the final read.
+    #expect(run.answer.status == 0 && run.answer.text.contains("41 invoked · 41 ok"), "\(run.answer.text)")
   }
 
   @Test("A client that does not answer in time is started again, and an operation that it never got has failed")
   func timeout() throws {
     let run = try Self.run(
-      "if 2 < time.monotonic() % 100 < 2.2: time.sleep(99)", "workload={type: register, rate: 30/s}",
+      "time.sleep(99 if 2 < time.monotonic() % 100 < 2.2 else 0.1)", "workload={type: register, rate: 30/s}",
       "expect=[safety]")
     let history = try #require(run.files["history.jsonl"]).split(separator: "\n")
     #expect(history.count { $0.contains(#""type":"info""#) && $0.contains("timeout") } == 1)
     #expect(history.contains { $0.contains(#""type":"fail""#) && $0.contains("the client was busy") })
-    #expect(history.last?.contains(#""type":"ok""#) == true)
+    #expect(history.drop { !$0.contains(#""type":"info""#) }.contains { $0.contains(#""type":"ok""#) })
   }
 
   @Test(

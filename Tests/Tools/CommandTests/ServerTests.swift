@@ -221,7 +221,7 @@ struct ServerTests {
       ("cluster.server.mounts=[/]", 65, "expected an absolute path outside of"),
       ("workload={type: commands, rate: 1/s}", 65, "there is no command for 'get'"),
       ("workload={type: own}", 65, "the clients have no program"),
-      ("workload={type: echo, rate: 1/s}", 65, "expected register, lin-kv, own, unique-ids or commands"),
+      ("workload={type: echo, rate: 1/s}", 65, "this workload needs a client that stays alive"),
     ] as [(String, Int32, String)])
   func refusals(setting: String, status: Int32, message: String) throws {
     let run = try ServerRun("", setting)

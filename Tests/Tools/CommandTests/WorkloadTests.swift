@@ -69,10 +69,23 @@ struct WorkloadTests {
     }
   }
 
-  @Test("`check` refuses an unknown workload, and a model beside a workload")
+  @Test("A set of raft-kv is read at the end by default, which shows what a disk has lost")
+  func set() throws {
+    try Tool.within { (folder: String) throws -> Void in
+      let run = try Self.runWithLoss("workload.type=set-full", "expect=[safety]", in: folder)
+      let check = try Tool.run("check", "--model", "set-full", Self.history(in: folder))
+      #expect(run.status == 1 && check.status == 1 && check.text.contains("no-element-is-lost"), "\(check.text)")
+    }
+  }
+
+  @Test("`check` refuses an unknown workload, and a guarantee that is not about the workload")
   func refusals() throws {
-    let unknown = try Tool.run("check", "--workload", "lock", "-")
+    let unknown = try Tool.run("check", "--workload", "stack", "-")
     #expect(unknown.status == 64 && unknown.text.contains("unique-ids"))
-    #expect(try Tool.run("check", "--workload", "counter", "--model", "kv", "-").status == 64)
+    #expect(
+      try Tool.run(
+        "check", "--workload", "counter", "--guarantee", "serializable",
+        "\(Tool.root)/scenarios/histories/write-skew.edn"
+      ).status == 64)
   }
 }

@@ -66,7 +66,12 @@ struct IsolationTests {
     arguments: [true, false], 0..<4)
   func everyOrder(hasLists: Bool, part: Int) throws {
     var counts = Array(repeating: (held: 0, violated: 0, missed: 0), count: IsolationModel.all.count)
-    for seed in UInt64(part * 25_000)..<UInt64((part + 1) * 25_000) {
+    #if DEBUG
+    let size = 1_500
+    #else
+    let size = 25_000
+    #endif
+    for seed in UInt64(part * size)..<UInt64((part + 1) * size) {
       let small = SmallTransactions(seed: seed, hasLists: hasLists)
       let (isolation, models) = (Isolation(try Self.transactions(small.text)), small.models)
       for (place, model) in IsolationModel.all.enumerated() {
@@ -82,7 +87,8 @@ struct IsolationTests {
     // Both verdicts are frequent, and a check that is not complete still finds most.
     for (model, count) in zip(IsolationModel.all, counts) {
       #expect(
-        count.held > 5_000 && count.violated > 250 && count.missed < count.violated / 10, "\(model.name): \(count)")
+        count.held > size / 5 && count.violated > size / 100 && count.missed < count.violated / 10,
+        "\(model.name): \(count)")
     }
   }
 
@@ -121,6 +127,24 @@ struct IsolationTests {
     let long = try #require(
       Isolation(try Self.transactions(Self.ring(2_000, shortcut: false)), budget: 5_000).anomalies.first?.proof)
     #expect(long.edges.count == 2_000 && !long.isShortest)
+  }
+
+  @Test(
+    "A list that begins with the same bytes as an earlier one is read as a whole",
+    arguments: [("100 200 300 4", 0), ("100 200 3000", 2)])
+  func commonBytes(list: String, anomalies: Int) throws {
+    let appends = "[:append 1 100] [:append 1 200] [:append 1 300]"
+    let text = [appends, "[:r 1 [100 200 300]]", "[:append 1 4]", "[:r 1 [\(list)]]"].map {
+      "{:type :ok :value [\($0)]}"
+    }
+    #expect(Isolation(try Self.transactions(text.joined())).anomalies.count == anomalies)
+  }
+
+  @Test("An unknown outcome keeps the writes of its invocation, and a read may be invoked without a value")
+  func partialOutcome() throws {
+    let text =
+      "{:type :invoke :value [[:r :y] [:append :x 1]]} {:type :info :value [[:r :y nil]]} {:type :ok :value [[:r :x [1]]]}"
+    #expect(Isolation(try Self.transactions(text)).summary == nil)
   }
 
   @Test("A check that has used up its budget is inconclusive")

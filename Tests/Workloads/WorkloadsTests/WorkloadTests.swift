@@ -56,7 +56,10 @@ struct WorkloadTests {
       ("counter", "1 invoke add 3; 1 info add; 2 invoke read; 2 ok read", "3", #""three""#, "nothing-invented"),
       ("g-counter", "1 invoke add 3; 1 ok add; 2 invoke read; 2 ok read", "0", "4", "nothing-invented"),
       ("pn-counter", "1 invoke add -3; 1 ok add; 2 invoke read; 2 ok read", "-3", "1", "nothing-invented"),
-      ("kafka", "\(sent); 1 invoke send 9; 1 ok send", "3", "2", "one-message-at-each-offset"),
+      (
+        "kafka", "\(sent); 2 invoke poll; 2 ok poll {\"a\": [[1, 7]]}; 1 invoke send 9; 1 ok send", "3", "2",
+        "one-message-at-each-offset"
+      ),
       (
         "kafka", "\(sent); 1 invoke send 9; 1 ok send 3; 2 invoke poll; 2 ok poll", #"{"a": [[1, 7], [2, 8]]}"#,
         #"{"a": [[1, 7], [3, 9]]}"#, "no-message-is-skipped"
@@ -72,6 +75,41 @@ struct WorkloadTests {
       (
         "kafka", #"1 invoke send [["send", 0, 7]]; 1 ok send [["send", 0, [5, 7]]]; 2 invoke poll; 2 ok poll"#,
         #"[["poll", {"0": [[5, 7]]}]]"#, #"[["poll", {}]]"#, "no-message-is-lost"
+      ),
+      (
+        "kafka", "\(sent); 2 invoke poll; 2 ok poll {\"a\": [[1, 7]]}; 1 invoke send 9; 1 ok send", "3", "0",
+        "offsets-ascend"
+      ),
+      (
+        "kafka",
+        "\(sent); 1 invoke send 9; 3 invoke send 5; 3 ok send 4; 2 invoke poll; 2 ok poll {\"a\": [[2, 8], [4, 5]]}; 1 ok send",
+        "5", "3",
+        "no-message-is-skipped"
+      ),
+      (
+        "kafka", #"\#(sent); 2 invoke poll; 2 ok poll {"a": [[1, 7], [2, 8]]}; 1 invoke send 9; "#,
+        #""F" invoke poll; "F" ok poll {}, "argument": {"a": 3}; 1 ok send 3"#,
+        #"1 ok send 3; "F" invoke poll; "F" ok poll {}, "argument": {"a": 3}"#, "no-message-is-lost"
+      ),
+      (
+        "bank", #"2 ok read {"0": 9}; 1 ok transfer {"from": 0, "to": 1, "amount": 3}; 2 ok read"#,
+        #"{"0": 6, "1": 3}"#, #""error""#,
+        "replies-are-valid"
+      ),
+      (
+        "set-full", "1 invoke add 1; 1 ok add; 1 invoke add 1; 1 info add; 2 invoke read; 2 ok read", "[1]", "[]",
+        "no-element-is-lost"
+      ),
+      (
+        "long-fork",
+        #"1 ok txn [["w", 0, 1]]; 1 fail txn [["w", 1, 1]]; 2 ok txn [["r", 0, 1], ["r", 1, null]]; 2 ok txn"#,
+        #"[["r", 0, 1], ["r", 1, null]]"#, #"[["r", 0, 1], ["r", 1, 1]]"#, "nothing-invented"
+      ),
+      ("total-queue", queued + "2 invoke dequeue; 2 ok dequeue", "2", "null", "no-element-is-lost"),
+      (
+        "watch", changed + "2 invoke watch 4; 2 ok watch", #"{"events": [[4, "a", 8]]}"#,
+        #"{"events": [[4, "a", 8], [5, "a", 8]]}"#,
+        "events-are-ordered"
       ),
       ("bank", moved, "[7, 13]", "[7, 10]", "total-is-constant"),
       ("bank", moved, "[7, 13]", "[10, 10]", "no-transfer-is-lost"),

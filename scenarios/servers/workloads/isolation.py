@@ -37,7 +37,8 @@ def faultline(*arguments):
 
 
 def row(database, level, model, permitted):
-    scenario = [FOLDER / f"{database}.yaml", "--set", f"cluster.server.client.options.isolation={level}", "--set", "workload.rate=300/s"]
+    options = f"cluster.server.client.options={{isolation: {level}, rollback_every: 20}}"
+    scenario = [FOLDER / f"{database}.yaml", "--set", options, "--set", "workload.rate=300/s"]
     # The hosts of a run share one processor and never sleep, so its real time is at least its processor time.
     seconds, seen, sizes, is_held = 0, {}, {}, True
     with tempfile.TemporaryDirectory() as out:
@@ -57,7 +58,7 @@ def row(database, level, model, permitted):
                     continue
                 small = pathlib.Path(out, "small.yaml")
                 expect = f"expect=[{{without: {name}}}]"
-                faultline("shrink", *scenario, "--seed", seed, "--set", expect, "--jobs", 1, "--budget", "5s", "--out", small)
+                faultline("shrink", *scenario, "--seed", seed, "--set", expect, "--jobs", 1, "--budget", "10s", "--out", small)
                 if only := re.search(r"only: \[(.*?)\]", small.read_text(), re.DOTALL):
                     sizes[name] = min(sizes.get(name, 9999), len(only[1].split(",")))
     cells = [f"{seen[name]:.1f} s, {sizes.get(name, '?')}" if name in seen else "**missed**" if name in permitted else "" for name in COLUMNS]

@@ -10,7 +10,7 @@ cluster:
     command: nats-server --jetstream --store_dir /data
     client: {ready: nats}
 network: {latency: 1ms..3ms}
-workload: {type: kafka, keys: 3, clients: 3, think: 20ms, start: 500ms, stop: 4s, final_reads: 5s}
+workload: {type: kafka, keys: 3, clients: 3, think: 20ms, start: 500ms}
 faults:
   - {at: 2s, for: 200ms, crash: n1}
 expect: [safety]

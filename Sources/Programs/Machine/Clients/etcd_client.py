@@ -140,7 +140,9 @@ class EtcdClient(OptimisticClient):
         if not self.stream or self.next != start or latest % 4 == 0:
             self.open_watch(start)
         events = []
-        while self.next <= latest and self.stream.has_data(0.3):
+        while self.next <= latest:
+            if not self.stream.has_data(0.5):
+                raise Failed(f"the watch has stopped before revision {self.next}, and the store is at {latest}")
             line = self.stream.chunk()
             while not line.endswith(b"\n"):
                 line += self.stream.chunk()

@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import sys
+import zlib
 
 
 class Failed(Exception):
@@ -22,7 +23,9 @@ class Conflict(Failed):
 
 
 class Client:
-    """One connection to the node `server`. `options` has the arguments of the form name=value."""
+    """One connection to the node `server`. `options` has those of the scenario."""
+
+    is_in_transaction = False
 
     def __init__(self, server, options):
         self.server, self.options = server, options
@@ -39,8 +42,11 @@ class Client:
         """Whether an exception says that the server has aborted the operation because of another client's."""
         return False
 
+    def rollback(self):
+        """Called after a conflict."""
+
     def close(self):
-        """Called after an exception, before the client is replaced."""
+        """Called after an exception, before the client is replaced. A conflict is no reason for that."""
 
     # A subclass has `connect()`, `get(key)` and `put(key, text)`. Some workloads also need `delete(key)`, `cas(key, old, new)`, which
     # returns whether the key had the old text, or `begin()` and `commit()`. An absent key has the text None.
@@ -48,6 +54,7 @@ class Client:
     @contextlib.contextmanager
     def transaction(self):
         try:
+            self.is_in_transaction = True
             self.begin()
             yield
         except (AssertionError, Failed, *MISTAKES):
@@ -55,10 +62,16 @@ class Client:
         except Exception as error:
             # Nothing has asked for a commit, and `serve` rolls back or gives up the connection.
             raise (Conflict if self.is_conflict(error) else Failed)(describe(error)) from error
+        finally:
+            self.is_in_transaction = False
         self.commit()
 
     def update(self, key, change):
         """Replaces the key's text by `change(text)` atomically, and returns the old text."""
+        if self.is_in_transaction:
+            old = self.get(key)
+            self.put(key, change(old))
+            return old
         for _ in range(20):
             old = self.get(key)
             if self.cas(key, old, change(old)):
@@ -75,6 +88,7 @@ class Client:
         return int(self.update(key, lambda old: str(int(old or 0) + amount)) or 0) + amount
 
     def txn(self, steps, has_lists):
+        request = json.dumps(steps).encode()
         with self.transaction():
             for step in steps:
                 kind, key, value = step[0], str(step[1]), step[2]
@@ -84,6 +98,9 @@ class Client:
                     self.put(key, str(value))
                 else:
                     self.append(key, value)
+            # The choice depends only on the transaction, so that it stays the same when others are left out.
+            if "rollback_every" in self.options and zlib.crc32(request) % int(self.options["rollback_every"]) == 0:
+                raise Conflict("the client has rolled back on purpose")
         return steps
 
     def transfer(self, source, target, amount, initial):
@@ -163,35 +180,27 @@ class OptimisticClient(Client):
     returns whether all keys still had these versions.
     """
 
-    versions = None
-
     def begin(self):
         self.versions, self.texts, self.written = {}, {}, {}
 
     def get(self, key):
-        if self.versions is None:
+        if not self.is_in_transaction:
             return self.read(key)[0]
         if key not in self.texts:
             self.texts[key], self.versions[key] = self.read(key)
         return self.texts[key]
 
     def put(self, key, text):
-        if self.versions is None:
+        if not self.is_in_transaction:
             self.write(key, text)
         else:
             self.texts[key] = self.written[key] = text
 
     def commit(self):
-        versions, self.versions = self.versions, None
-        if not self.write_if(versions, self.written):
+        if not self.write_if(self.versions, self.written):
             raise Conflict("a key has changed since it was read")
 
     def cas(self, key, old, new):
-        if self.versions is not None:
-            is_equal = self.get(key) == old
-            if is_equal:
-                self.put(key, new)
-            return is_equal
         while True:
             text, version = self.read(key)
             if text != old or self.write_if({key: version}, {key: new}):
@@ -221,7 +230,7 @@ def describe(error):
 
 def serve(kind):
     """Answers the operations on standard input with clients of this class."""
-    options = dict(argument.split("=", 1) for argument in sys.argv[1:] if "=" in argument)
+    options = json.loads(os.environ["FAULTLINE_OPTIONS"])
     clients = {}
 
     def client_of(server):
@@ -250,15 +259,14 @@ def serve(kind):
                 error = Conflict(describe(error))
             has_failed = isinstance(error, Failed) or client.is_failure(error)
             outcome = {"type": "fail" if has_failed else "info", "error": describe(error)}
-            if client and not (has_failed and recovers(client)):
+            if client and not (isinstance(error, Conflict) and rolls_back(client)):
                 del clients[operation["server"]]
                 with contextlib.suppress(Exception):
                     client.close()
         print(json.dumps(outcome), flush=True)
 
 
-def recovers(client):
-    """Whether a client can go on after a failure. One that has `rollback()` need not connect again."""
+def rolls_back(client):
     try:
         client.rollback()
         return True

@@ -20,8 +20,8 @@ class HTTPClient(Client):
         text = response.read().decode().strip()
         if response.status == 404 and method != "PUT":
             return None
-        # A server or a proxy that answers with 408 or 5xx may have passed the request on.
-        if response.status == 408 or response.status >= 500:
+        # A server or a proxy that answers with 408 or 5xx may have passed the request on, and some redirections follow a write.
+        if response.status in (301, 302, 303, 408) or response.status >= 500:
             raise OSError(f"{response.status} {text}")
         if response.status >= 300:
             raise Failed(f"{response.status} {text}")

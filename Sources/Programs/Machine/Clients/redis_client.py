@@ -29,7 +29,7 @@ class RedisClient(OptimisticClient):
         return isinstance(error, refusals) or str(error).startswith(("MASTERDOWN", "NOREPLICAS", "MISCONF", "MOVED", "CLUSTERDOWN"))
 
     def read(self, key):
-        if self.versions is not None:
+        if self.is_in_transaction:
             self.call("watch", key)
         return self.call("get", key), None
 
@@ -46,12 +46,10 @@ class RedisClient(OptimisticClient):
         self.call("del", key)
 
     def cas(self, key, old, new):
-        if self.versions is not None:
-            return super().cas(key, old, new)
         return self.call("eval", SWAP, 1, key, "absent" if old is None else old, new) is not None
 
     def append(self, key, element):
-        if self.versions is not None:
+        if self.is_in_transaction:
             return super().append(key, element)
         self.call("append", key, f",{element}")
 

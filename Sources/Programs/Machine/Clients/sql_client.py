@@ -104,4 +104,4 @@ class MySQLClient(SQLClient):
         return error.args[:1] in [(1047,), (1290,)]
 
 
-serve(PostgresClient if "client=postgres" in sys.argv else MySQLClient)
+serve(PostgresClient if sys.argv[1] == "postgres" else MySQLClient)

@@ -19,11 +19,6 @@ class ZooKeeperClient(OptimisticClient):
         self.client.stop()
         self.client.close()
 
-    def rollback(self):
-        self.versions = None
-        if not self.client.connected:
-            raise ConnectionError
-
     def is_conflict(self, error):
         return isinstance(error, exceptions.LockTimeout)
 

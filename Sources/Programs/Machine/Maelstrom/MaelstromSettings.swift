@@ -105,6 +105,8 @@ extension MaelstromSettings: ProcessSettings {
     MachineImage(name: "", hosts: [], mounts: programs.flatMap(\.mounts).map { .init($0, at: $0) }).missingMount
       .map { "\($0) does not exist, and the nodes are to read it" }
   }
+  /// The clients watch the replicated workloads all the time.
+  package var needsFinalReads: Bool { false }
   package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.obstacle != nil }
   package var realTimeReason: String? { programs.contains(where: \.isRealTime) ? nil : VirtualMachine.obstacle }
 

@@ -80,10 +80,11 @@ final class LineClient: HostRole {
     program.environment.merge(["PYTHONPATH": MachineImage.workingFolder, "FAULTLINE_SERVER": server]) { own, _ in
       own
     }
+    program.environment["FAULTLINE_OPTIONS"] = Value.map(settings.client.options.mapValues(Value.text)).json
     if starts == 0 { try host.disk?.create("faultline_client.py", ReadyClient.library) }
     if let ready = settings.client.ready {
       if starts == 0 { try host.disk?.create("client.py", ready.source) }
-      command = ready.command(settings.client.options)
+      command = ready.command
     }
     process = try program.launch(command, number: starts, hasInput: true, mergesOutput: false, on: host)
     starts += 1

@@ -37,7 +37,7 @@ enum ReadyClient: String, CaseIterable, Sendable {
     switch self {
     case .etcd: ["port", "lease", "reads"]
     case .http: ["port", "path"]
-    case .mariadb, .mysql, .postgres: ["port", "user", "password", "database", "isolation"]
+    case .mariadb, .mysql, .postgres: ["port", "user", "password", "database", "isolation", "rollback_every"]
     case .mongodb: ["port", "read_concern", "write_concern"]
     case .nats: ["port", "replicas"]
     case .redis: ["port", "lease"]
@@ -53,13 +53,11 @@ enum ReadyClient: String, CaseIterable, Sendable {
     case is RandomTransactions, is LongFork, is Bank: self != .http && self != .nats
     case is Register where self == .http: Set(workload.functions).isSubset(of: [.get, .put, .delete])
     case is Echo, is Broadcast: false
+    // They take an element out before they have it, so an answer that is lost loses the element.
+    case let queue as Queue where queue.isAtLeastOnce: false
     default: self != .http
     }
   }
 
-  func command(_ options: [String: String]) -> ServerCommand {
-    .list(
-      ["python3", "client.py", "client=\(rawValue)"]
-        + options.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" })
-  }
+  var command: ServerCommand { .list(["python3", "client.py", rawValue]) }
 }

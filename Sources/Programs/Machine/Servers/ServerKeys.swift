@@ -101,10 +101,11 @@ extension ServerSettings.Client {
       Key("servers", \.servers, .names(nodes), "The nodes that clients ask.").otherwise("all")
       Key("ready", \.ready, .word, "A client that comes with Faultline, such as `etcd`, `postgres` or `redis`.")
         .page("clients.md")
-      Key("options", \.options, .texts, "The options of a ready client: `{isolation: read committed}`.").otherwise(
-        "none"
-      )
-      .written { !$0.options.isEmpty }
+      Key("options", \.options, .texts, "The options of a client that stays alive: `{isolation: read committed}`.")
+        .otherwise(
+          "none"
+        )
+        .written { !$0.options.isEmpty }
       OperationCommand.purposes.map { kind, what in
         let keys = OperationCommand.keys(kind, what, nodes)
         let key = Key<Self>("\(kind.name)", \.operations[kind], keys.format, keys.explanation).otherwise("none")
@@ -122,13 +123,12 @@ extension ServerSettings.Client {
       {
         throw other.keyError("a ready client needs no command; remove one of the two")
       }
-      let known = client.ready?.options ?? []
-      guard let name = client.options.keys.sorted().first(where: { !known.contains($0) }),
+      guard let known = client.ready?.options,
+        let name = client.options.keys.sorted().first(where: { !known.contains($0) }),
         let options = fields.optional("options")
       else { return }
       throw (options.inner(name) ?? options).keyError(
-        known.isEmpty
-          ? "only a ready client has options" : "the client has no such option; expected \(alternatives(known))")
+        "the client has no such option; expected \(alternatives(known))")
     }
   }
 }

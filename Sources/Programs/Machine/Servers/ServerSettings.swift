@@ -72,6 +72,7 @@ extension ServerSettings: ProcessSettings {
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
       chooses: true))
+  package var needsFinalReads: Bool { client.staysAlive }
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
   /// Each host is a set of real processes.
@@ -170,7 +171,7 @@ extension ServerSettings: ProcessSettings {
     if let path = image.missingMount { return "\(path) does not exist, and the hosts are to read it" }
     let programs = nodes.indices.map { own[$0] ?? program } + variants
     let clients =
-      [client.command, client.ready?.command([:])]
+      [client.command, client.ready?.command]
       + OperationCommand.functions.map { client.operations[$0]?.command }
     for (command, program) in programs.flatMap({ [($0.setup, $0), ($0.command, $0)] })
       + clients.map({ ($0, program) })

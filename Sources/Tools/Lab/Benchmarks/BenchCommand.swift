@@ -33,7 +33,7 @@ struct BenchCommand: ParsableCommand {
     [
       EventQueueBenchmark(), DigestBenchmark(), SimulationBenchmark(), CommitBenchmark(), SnapshotBenchmark(),
       MeshBenchmark(), CRDTBenchmark(), GuestBenchmark(), ServerBenchmark(), LinearizabilityBenchmark(),
-      TelemetryBenchmark(),
+      TransactionBenchmark(), TelemetryBenchmark(),
     ]
   }
 

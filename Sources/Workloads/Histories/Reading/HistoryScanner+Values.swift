@@ -98,30 +98,22 @@ extension HistoryScanner {
     return isPlain ? letters : nil
   }
 
-  /// Consumes plain integers that each end with a space or a comma, or with the `]` of their list. Long lists are most of a history
-  /// of appends.
+  /// Consumes the same bytes as an earlier part of the file has, if they follow and end a value.
   @inline(__always)
-  mutating func integers(_ take: (Int64) -> Void) {
-    let raw = UnsafeRawBufferPointer(bytes)
-    var position = position
-    while position &+ 8 <= raw.count {
-      let word = UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: position, as: UInt64.self))
-      // The bytes of digits become their values. Any other byte gets a bit in its upper half.
-      let digits = word ^ 0x3030_3030_3030_3030
-      let bits = (((digits &+ 0x0606_0606_0606_0606) | digits) & 0xF0F0_F0F0_F0F0_F0F0).trailingZeroBitCount & ~7
-      let end = UInt8(truncatingIfNeeded: word &>> bits)
-      guard bits > 0, bits < 64, end == UInt8(ascii: " ") || end == UInt8(ascii: ",") || end == UInt8(ascii: "]")
-      else { break }
-      // Lemire, "Number Parsing at a Gigabyte per Second", 2021: pairs of digits are joined, then pairs of these.
-      var value = digits &<< (64 &- bits)
-      value = (value &* 10 &+ value &>> 8) & 0x00FF_00FF_00FF_00FF
-      value = (value &* 100 &+ value &>> 16) & 0x0000_FFFF_0000_FFFF
-      take(Int64(truncatingIfNeeded: (value &* 10_000 &+ value &>> 32) & 0xFFFF_FFFF))
-      position &+= bits &>> 3
-      guard end != UInt8(ascii: "]") else { break }
-      position &+= 1
+  mutating func take(again earlier: Range<Int>) -> Bool {
+    guard earlier.count >= 8, position + earlier.count < bytes.count,
+      Self.isDelimiter(bytes[position + earlier.count])
+    else { return false }
+    let (raw, distance) = (UnsafeRawBufferPointer(bytes), position - earlier.lowerBound)
+    func differs(at place: Int) -> Bool {
+      raw.loadUnaligned(fromByteOffset: place, as: UInt64.self)
+        != raw.loadUnaligned(fromByteOffset: place &+ distance, as: UInt64.self)
     }
-    self.position = position
+    guard !differs(at: earlier.upperBound - 8),
+      !stride(from: earlier.lowerBound, to: earlier.upperBound - 8, by: 8).contains(where: differs)
+    else { return false }
+    position += earlier.count
+    return true
   }
 
   /// Reads any value, and returns its text as a word.

@@ -93,7 +93,10 @@ struct HistoryScanner {
   }
 
   func text(_ range: Range<Int>) throws(HistoryError) -> String {
-    guard let text = String(validating: bytes[range], as: UTF8.self) else {
+    let part = UnsafeBufferPointer(rebasing: bytes[range])
+    // Validation is slow even for ASCII.
+    if part.allSatisfy({ $0 < 0x80 }) { return String(decoding: part, as: UTF8.self) }
+    guard let text = String(validating: part, as: UTF8.self) else {
       throw error("found bytes that are not UTF-8; expected text", at: range.lowerBound)
     }
     return text

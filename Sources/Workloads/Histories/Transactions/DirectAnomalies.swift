@@ -159,8 +159,13 @@ struct DirectAnomalies {
     }
     guard let earlier = contradicted(by: read) else { return }
     note(.internal) {
+      var node = read.target
+      while $0.hasLists, $0.committedWriter(of: $0.version(read: node)) == reader {
+        node = $0.nodes[Int(node)].parent
+      }
+      let other = $0.committedWriter(of: $0.version(read: node))
       let own = earlier.kind == .read ? "read \($0.words(read: earlier))" : "written \($0.words(earlier.target))"
-      return ("\($0.label(reader)) read \($0.words(read: read)), although it had \(own) before", [reader])
+      return ("\($0.label(reader)) read \($0.words(read: read)), although it had \(own) before", [reader, other])
     }
   }
 

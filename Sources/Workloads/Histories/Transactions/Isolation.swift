@@ -138,8 +138,11 @@ package struct Isolation: Sendable {
   package var summary: String? {
     guard !anomalies.isEmpty else { return nil }
     let models = ruledOut.map(\.name).joined(separator: ", ")
+    let left = IsolationModel.all.filter { !isRuledOut($0) }
+    let strongest = left.filter { model in !left.contains { $0 != model && $0.includes(model) } }.map(\.name)
     return
       "found \(anomalies.map(\.anomaly.name).joined(separator: ", ")), which rules out \(models) and all stronger models"
+      + (strongest.isEmpty ? "" : "; the strongest that remain are \(strongest.joined(separator: ", "))")
   }
 }
 

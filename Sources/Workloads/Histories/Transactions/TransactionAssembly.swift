@@ -21,8 +21,10 @@ extension Transactions {
   }
 
   /// The transactions in a file.
-  package init(_ reader: HistoryReader) throws(HistoryError) {
-    var (reader, assembly) = (reader, TransactionAssembly(reader.order))
+  ///
+  /// - Parameter initial: the value of each register before the first write, which no transaction may write.
+  package init(_ reader: HistoryReader, initial: Value = .null) throws(HistoryError) {
+    var (reader, assembly) = (reader, TransactionAssembly(reader.order, initial: initial))
     // The last value that was read as steps, which can be that of an event of the nemesis.
     var place = -1
     while let record = try reader.next(takesValue: { scanner throws(HistoryError) in
@@ -64,20 +66,27 @@ private struct TransactionAssembly {
   /// Transactions of unknown outcome that have reported reads. These count only if the transaction has committed.
   private var uncertain: [(transaction: Int, steps: WrittenSteps)] = []
   private var hasRegisters = false
+  private var recent = WrittenSteps.RecentLists()
 
-  init(_ order: Pairing.Order) {
+  private let initial: Int64
+
+  init(_ order: Pairing.Order, initial: Value = .null) {
+    var codes = ValueCodes()
+    self.initial = codes.code(of: initial)
+    history.codes = codes
     pairing = Pairing(order)
     history.hasTimes = order == .run
   }
 
   mutating func readSteps(from scanner: inout HistoryScanner) throws(HistoryError) -> Bool {
-    try steps.read(from: &scanner, &history.codes)
+    try steps.read(from: &scanner, &history.codes, recent)
   }
 
   /// - Parameter hasSteps: whether `readSteps` has taken the record's value.
   mutating func add(_ record: borrowing HistoryRecord, hasSteps: Bool) throws(Malformed) {
     let process = try pairing.advance(to: record)
     let wrong = hasSteps ? nil : steps.set(to: record.value ?? .null, &history.codes)
+    if initial != ValueCodes.null { steps.erase(initial) }
     var isImplied = false
     let slot: Int
     if case .outcome = record.kind {
@@ -99,7 +108,9 @@ private struct TransactionAssembly {
         at: record.place)
     }
     guard case .outcome(let outcome) = record.kind else { return swap(&steps, &invocations[slot].steps) }
-    if wrong != nil { swap(&steps, &invocations[slot].steps) }
+    if outcome != .ok, !isImplied, wrong != nil || !steps.hasSameWrites(as: invocations[slot].steps) {
+      swap(&steps, &invocations[slot].steps)
+    }
     if record.number == nil { invocations[slot].number = UInt64(clamping: record.event ?? Int64(record.ordinal)) }
     invocations[slot].place = record.place
     try end(slot, outcome, ordinal: record.ordinal)
@@ -141,6 +152,9 @@ private struct TransactionAssembly {
     for step in steps.steps { try add(step, to: index, at: place) }
     if outcome == .ok {
       Self.enterReads(steps, of: Int(index), in: &history)
+      for (offset, step) in steps.steps.enumerated() where !step.text.isEmpty {
+        recent[step.key] = (step.key, step.text, history.steps[Int(transaction.firstStep) + offset].target)
+      }
     } else if outcome == .info, steps.steps.contains(where: \.hasResult) {
       uncertain.append((Int(index), steps))
     }
@@ -199,7 +213,7 @@ private struct TransactionAssembly {
       let step = written.steps[offset]
       guard step.kind == .read, isComplete || step.hasResult else { continue }
       let key = history.steps[first + offset].key
-      var target: Int32 = -1
+      var target = step.known
       if let list = step.list {
         for place in list {
           target = history.node(written.elements[place], after: target, key: key, reader: reader)
@@ -255,11 +269,14 @@ extension Transactions {
   @inline(__always)
   fileprivate mutating func node(_ element: Int64, after parent: Int32, key: Int32, reader: Int) -> Int32 {
     let first = child(of: parent, key: key)
-    var node = first
+    guard first < 0 || nodes[Int(first)].element != element else { return first }
+    let version = version(element, of: key)
+    // A store that loses updates can have thousands of siblings, but few versions are in more than one node.
+    var node = versions[Int(version)].node
+    if node >= 0, nodes[Int(node)].parent != parent { node = first }
     while node >= 0, nodes[Int(node)].element != element { node = nodes[Int(node)].sibling }
     guard node < 0 else { return node }
     node = Int32(nodes.count)
-    let version = version(element, of: key)
     nodes.append(Node(element: element, version: version, parent: parent, sibling: first, reader: Int32(reader)))
     if parent < 0 { roots[Int(key)] = node } else { nodes[Int(parent)].child = node }
     if versions[Int(version)].node < 0 { versions[Int(version)].node = node }

@@ -9,8 +9,24 @@ struct WrittenSteps {
     let key: Int64
     /// The code of the value, unless it is a list.
     var value = ValueCodes.null
-    /// The list's part of `elements`.
+    /// The list's part of `elements`, which follows the list of the node `known`.
     var list: Range<Int>?
+    var known: Int32 = -1
+    /// The list's bytes in the file, without its brackets.
+    var text = 0..<0
+  }
+
+  /// The last list that was read of some keys. Most reads begin with the same bytes, and comparing these is many times as fast as
+  /// parsing them. That doubles the speed if a key has 256 writes.
+  struct RecentLists {
+    typealias Entry = (key: Int64, text: Range<Int>, node: Int32)
+
+    private var entries = ContiguousArray<Entry>(repeating: (0, 0..<0, -1), count: 256)
+
+    subscript(key: Int64) -> Entry {
+      get { entries[Int(key & 255)] }
+      set { entries[Int(key & 255)] = newValue }
+    }
   }
 
   private(set) var steps: ContiguousArray<Step> = []
@@ -19,6 +35,17 @@ struct WrittenSteps {
   private mutating func clear() {
     steps.removeAll(keepingCapacity: true)
     elements.removeAll(keepingCapacity: true)
+  }
+
+  func hasSameWrites(as other: WrittenSteps) -> Bool {
+    steps.filter { $0.kind != .read }.elementsEqual(other.steps.filter { $0.kind != .read }) {
+      $0.key == $1.key && $0.value == $1.value
+    }
+  }
+
+  /// Takes a value for the absence of its key.
+  mutating func erase(_ code: Int64) {
+    for place in steps.indices where steps[place].value == code { steps[place].value = ValueCodes.null }
   }
 
   @inline(__always)
@@ -36,7 +63,9 @@ struct WrittenSteps {
     clear()
     guard let list = value.list else { return value }
     for each in list {
-      guard let parts = each.list, parts.count == 3, let kind = parts[0].text.flatMap({ Self.kind(.init($0.utf8)) })
+      // The invocation of a read may have no value.
+      let parts = each.elements.count == 2 && each.elements[0] == "r" ? each.elements + [.null] : each.list ?? []
+      guard parts.count == 3, let kind = parts[0].text.flatMap({ Self.kind(.init($0.utf8)) })
       else { return each }
       var step = Step(kind: kind, key: codes.code(of: parts[1]))
       if kind == .read, let read = parts[2].list {
@@ -52,18 +81,24 @@ struct WrittenSteps {
 
   /// Does the same with the next value of a file, without making a `Value`, which is ten times as fast. Returns false, and consumes
   /// nothing, if the value does not have the usual form.
-  mutating func read(from scanner: inout HistoryScanner, _ codes: inout ValueCodes) throws(HistoryError) -> Bool {
+  mutating func read(from scanner: inout HistoryScanner, _ codes: inout ValueCodes, _ recent: borrowing RecentLists)
+    throws(HistoryError) -> Bool
+  {
     let start = scanner.position
     clear()
     var isUsual = scanner.byte == UInt8(ascii: "[")
     if isUsual { scanner.position += 1 }
-    while isUsual, try scanner.hasMore(before: "]", since: start) { isUsual = try readStep(from: &scanner, &codes) }
+    while isUsual, try scanner.hasMore(before: "]", since: start) {
+      isUsual = try readStep(from: &scanner, &codes, recent)
+    }
     if !isUsual { scanner.position = start }
     return isUsual
   }
 
   @inline(__always)
-  private mutating func readStep(from scanner: inout HistoryScanner, _ codes: inout ValueCodes) throws(HistoryError)
+  private mutating func readStep(
+    from scanner: inout HistoryScanner, _ codes: inout ValueCodes, _ recent: borrowing RecentLists
+  ) throws(HistoryError)
     -> Bool
   {
     let start = scanner.position
@@ -78,11 +113,10 @@ struct WrittenSteps {
     if kind == .read, scanner.byte == UInt8(ascii: "[") {
       let (first, opening) = (elements.count, scanner.position)
       scanner.position += 1
-      while try scanner.hasMore(before: "]", since: opening) {
-        let before = scanner.position
-        scanner.integers { elements.append($0) }
-        if scanner.position == before { elements.append(try Self.code(&scanner, &codes)) }
-      }
+      let last = recent[step.key]
+      if last.key == step.key, scanner.take(again: last.text) { step.known = last.node }
+      while try scanner.hasMore(before: "]", since: opening) { elements.append(try Self.code(&scanner, &codes)) }
+      step.text = opening + 1..<scanner.position - 1
       step.list = first..<elements.count
     } else {
       step.value = try Self.code(&scanner, &codes)
