@@ -2,7 +2,8 @@
 faultline: 1
 name: postgres-12
 description: Serializable transactions of PostgreSQL 12.3 miss each other's inserts (jepsen.io/analyses/postgresql-12.3).
-duration: 6s
+seed: 2
+duration: 12s
 cluster:
   nodes: 1
   program: server
@@ -12,5 +13,5 @@ cluster:
     environment: {PATH: '/opt/postgresql-12.3/bin:/usr/bin:/bin', PGDATA: /data/db}
     client: {ready: postgres}
 network: {latency: 200us..1ms}
-workload: {type: list-append, clients: 8, rate: 400/s, start: 1s, steps: 8, active_keys: 3, writes_per_key: 4}
+workload: {type: list-append, clients: 16, rate: 1000/s, start: 1s, stop: 5s, active_keys: 3, writes_per_key: 2}
 expect: [safety, serializable]

@@ -18,19 +18,37 @@ struct LinearizabilityStates {
     var count = 0
   }
 
-  private struct Pair: Hashable {
-    let state: Int32
-    let other: Int32
+  /// Results by a state and another number. A third of a search went into hashing these pairs in a `Dictionary`.
+  private struct Memo<Result> {
+    private var pairs = Numbering()
+    private var results: [Result?] = []
+
+    subscript(state: Int32, other: Int32) -> Result? {
+      mutating get {
+        let place = place(state, other)
+        return results[place]
+      }
+      set {
+        let place = place(state, other)
+        results[place] = newValue
+      }
+    }
+
+    private mutating func place(_ state: Int32, _ other: Int32) -> Int {
+      let place = Int(pairs.number(of: Int64(other), in: state))
+      if place == results.count { results.append(nil) }
+      return place
+    }
   }
 
   // The dictionaries are never iterated: the order would not be deterministic.
   private var numbers: [Identity: Int32] = [:]
   private var identities: [Identity] = []
-  private var steps: [Pair: Int32] = [:]
+  private var steps = Memo<Int32>()
   private var known: [Int32: Int32] = [:]
   /// For each state, the number of a datum with this content; 0 if there is none.
   private var contents: [Int32] = []
-  private var prefixes: [Pair: Bool] = [:]
+  private var prefixes = Memo<Bool>()
   /// For each datum, the hashes of its prefixes whose lengths are multiples of `spacing`.
   private var beginnings: [Int32: [Hashes]] = [:]
 
@@ -91,10 +109,9 @@ struct LinearizabilityStates {
   }
 
   private mutating func step(_ state: Int32, _ datum: Int32, _ make: (Identity) -> Identity) -> Int32 {
-    let step = Pair(state: state, other: datum)
-    if let next = steps[step] { return next }
+    if let next = steps[state, datum] { return next }
     let next = number(make(identities[Int(state)]))
-    steps[step] = next
+    steps[state, datum] = next
     return next
   }
 
@@ -121,10 +138,9 @@ struct LinearizabilityStates {
     }
     let datum = contents[Int(whole)]
     guard datum != 0 else { return true }
-    let pair = Pair(state: state, other: whole)
-    if let known = prefixes[pair] { return known }
+    if let known = prefixes[state, whole] { return known }
     let isPrefix = beginning(of: datum, left.count, history) == Hashes(first: left.first, second: left.second)
-    prefixes[pair] = isPrefix
+    prefixes[state, whole] = isPrefix
     return isPrefix
   }
 
