@@ -30,6 +30,7 @@ struct IsolationTests {
     arguments: [
       ("ax1; ax2; rx121", "ax1; ax2; rx12", "duplicate-elements", "read-uncommitted"),
       ("ax1; rx17", "ax1; rx1", "garbage-read", "read-uncommitted"),
+      ("info ay1 rx7; ry1", "info ay1 rx7; ry", "garbage-read", "read-uncommitted"),
       ("ax1 ay1; ax2 ay2; rx12; ry21", "ax1 ay1; ax2 ay2; rx12; ry12", "G0", "read-uncommitted"),
       ("fail ax1; rx1", "info ax1; rx1", "G1a", "read-committed"),
       ("wx1 wx2; rx1", "wx1 wx2; rx2", "G1b", "read-committed"),
