@@ -127,6 +127,10 @@ struct CheckCommand: ParsableCommand {
     if initial != nil, case .workload = subject {
       throw ValidationError("--initial is about a store or registers, and not about \(subject.words)")
     }
+    if total != nil || allowNegativeBalances, !subject.isBank {
+      let option = total != nil ? "--total" : "--allow-negative-balances"
+      throw ValidationError("\(option) is about a bank, and not about \(subject.words)")
+    }
     subject.adjust(total: total, allowsDebts: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
     let check = HistoryCheck(reader: reader, budget: budget) { line.show("judging \(name): \($0) %") }
     return try check.results(subject, guarantees, initial: initial.flatMap(Value.init(typed:)) ?? .null)

@@ -79,6 +79,11 @@ enum HistorySubject {
       self = .workload(set)
     }
   }
+
+  var isBank: Bool {
+    guard case .workload(let workload) = self else { return false }
+    return workload is Bank
+  }
 }
 
 /// Reads one history, and checks it.

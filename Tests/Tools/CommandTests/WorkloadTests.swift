@@ -78,6 +78,24 @@ struct WorkloadTests {
     }
   }
 
+  @Test(
+    "`check` takes the options of a bank for a bank, and refuses them for a counter",
+    arguments: [["--total", "10"], ["--allow-negative-balances"]])
+  func optionsOfABank(option: [String]) throws {
+    try Tool.within { (folder: String) throws -> Void in
+      let path = folder + "/history.edn"
+      let history = """
+        {:process 0, :type :invoke, :f :read, :value nil}
+        {:process 0, :type :ok, :f :read, :value {0 4, 1 6}}
+        """
+      try history.write(toFile: path, atomically: true, encoding: .utf8)
+      let bank = try Tool.run(["check", "--model", "bank", path] + option)
+      #expect(bank.status == 0, "\(bank.text)")
+      let counter = try Tool.run(["check", "--model", "counter", path] + option)
+      #expect(counter.status == 64 && counter.text.contains("\(option[0]) is about a bank"), "\(counter.text)")
+    }
+  }
+
   @Test("`check` refuses an unknown workload, and a guarantee that is not about the workload")
   func refusals() throws {
     let unknown = try Tool.run("check", "--workload", "stack", "-")
