@@ -106,7 +106,7 @@ extension Scenario.WorkloadPlan {
       Key(
         "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNothing("none") },
         "The time at which clients begin to read everything, or `none`. It must not be before `stop`."
-      ).written { $0.finalReads != nil || $0.needsFinalReads }.otherwise("depends on the workload")
+      ).written { $0.finalReads != nil || $0.usualFinalReads != .never }.otherwise("depends on the workload")
         .page("workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
@@ -143,25 +143,38 @@ extension Scenario.WorkloadPlan {
       "\(fields.name): the start, \(Spelling.moment(start)), is not before the stop, \(Spelling.moment(stop))")
   }
 
-  /// Gives a workload that needs final reads the time for them: after the operations and the faults, and a pause for recovery.
+  /// Gives the final reads their time: after the operations and the faults, and a pause for recovery.
   ///
   /// - Parameter field: the section `workload`.
   mutating func planFinalReads(_ field: Field, in scenario: Scenario) {
-    let isWanted = operations.base.needsFinalReads || scenario.cluster.program.processes?.needsFinalReads == true
-    needsFinalReads = isWanted && isGenerated && !operations.base.finalReads.isEmpty
-    guard needsFinalReads else { return }
+    let workload = operations.base
+    guard isGenerated, !workload.finalReads.isEmpty else { return }
+    usualFinalReads =
+      workload.needsFinalReads ? .always : scenario.cluster.program.settings.finalReads(of: workload)
     let end = Instant.zero + scenario.duration
-    if field.inner("final_reads") == nil {
-      if field.inner("stop") == nil { stop = end - (end - start) / 5 }
-      let calm = scenario.faults.reduce(stop) { calm, fault in
-        switch fault.schedule {
-        case .once(_, let until, _): max(calm, until)
-        case .repeating(let nemesis): max(calm, nemesis.to + (nemesis.branches.map(\.duration).max() ?? .zero))
-        }
+    defer { spreadFinalReads(until: end) }
+    guard field.inner("final_reads") == nil else { return }
+    let lastFault = scenario.faults.reduce(Instant.zero) { calm, fault in
+      switch fault.schedule {
+      case .once(_, let until, _): max(calm, until)
+      case .repeating(let nemesis): max(calm, nemesis.to + (nemesis.branches.map(\.duration).max() ?? .zero))
       }
+    }
+    switch usualFinalReads {
+    case .never: break
+    case .ifThereIsTime:
+      let first = end - longestReading(through: scenario.cluster.nodes.count)
+      let last = field.inner("stop") == nil ? first - timeout : stop
+      // The operations keep most of their time, and show the recovery from the last fault.
+      let keepsOperations = field.inner("stop") != nil || end - last <= (end - max(start, min(lastFault, end))) / 3
+      guard keepsOperations, last <= first, lastFault <= first - timeout else { return }
+      stop = last
+      finalReads = first
+    case .always:
+      if field.inner("stop") == nil { stop = end - (end - start) / 5 }
+      let calm = max(stop, lastFault)
       if calm < end { finalReads = calm + (end - calm) / 2 }
     }
-    spreadFinalReads(until: end)
   }
 
   // MARK: Pacing

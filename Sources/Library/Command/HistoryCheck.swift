@@ -219,7 +219,7 @@ struct HistoryCheck {
   }
 }
 
-/// The bytes of a file, a pipe or standard input, without gzip. They are valid as long as the object exists.
+/// The bytes of a file, a pipe or standard input, as text: without gzip and Jepsen's binary forms. They are valid as long as the object exists.
 final class HistoryFile {
   struct Unreadable: Error {
     let code: ExitCode
@@ -249,11 +249,17 @@ final class HistoryFile {
       do { keep(try handle.readToEnd() ?? Data()) } catch { throw unreadable }
     }
     withExtendedLifetime(handle) {}
-    guard bytes.starts(with: Gzip.magic) else { return }
-    guard let plain = Gzip.decompressed(Array(bytes)) else {
-      throw Unreadable(code: .badInput, reason: "the file is damaged; expected gzip")
+    if bytes.starts(with: Gzip.magic) {
+      guard let plain = Gzip.decompressed(Array(bytes)) else {
+        throw Unreadable(code: .badInput, reason: "the file is damaged; expected gzip")
+      }
+      keep(plain)
     }
-    keep(plain)
+    do { if let text = try JepsenStore.history(in: bytes) { keep(text) } } catch {
+      throw Unreadable(
+        code: .badInput, reason: "byte \(error.offset): Jepsen's binary file is damaged; expected \(error.expected)"
+      )
+    }
   }
 
   deinit { free() }

@@ -15,8 +15,8 @@ struct InitCommand: ParsableCommand {
       faultline init gossip.yaml --workload broadcast -- python3 node.py
       """)
 
-  static let workloads = Scenario.programs.filter { $0.replacesName }.flatMap { $0.about.client?.workloads ?? [] }
-    .map { $0.name }
+  private static let clients = Scenario.programs.filter { $0.replacesName }.compactMap { $0.about.client }
+  static let workloads = clients.flatMap(\.workloads).map { $0.name }
 
   @Argument(help: "The scenario file to write.", completion: .file(extensions: ["yaml", "yml"]))
   var path: String
@@ -30,7 +30,8 @@ struct InitCommand: ParsableCommand {
   @Argument(parsing: .postTerminator, help: "The program and its arguments, after --.")
   var command: [String] = []
 
-  func validate() throws {
+  mutating func validate() throws {
+    workload = Self.clients.compactMap { $0.aliases[workload] }.first ?? workload
     guard Self.workloads.contains(workload) else {
       throw ValidationError(
         "--workload: found '\(workload)'; expected \(Self.workloads.joined(separator: ", "))"

@@ -67,7 +67,7 @@ package struct Log: Workload {
   }
 
   package func check(_ history: History) -> WorkloadVerdict {
-    var logs = KnownLogs()
+    var logs = KnownLogs(history)
     for (call, outcome) in history.events {
       guard let outcome else {
         logs.begin(call)
@@ -75,7 +75,7 @@ package struct Log: Workload {
       }
       if let anomaly = logs.end(call, outcome) { return .violated(anomaly) }
     }
-    return logs.verdict
+    return logs.anomalyOfTransactions.map { .violated($0) } ?? logs.verdict
   }
 }
 
@@ -113,8 +113,8 @@ private struct KnownLogs {
     var polls: [(from: Int64, offsets: [Int64], call: Call)] = []
     /// The last final poll that has returned nothing, and where it began.
     var end: (offset: Int64, call: Call)?
-    /// For each client, its last successful send.
-    var lastSends: [String: (offset: Int64, call: Call)] = [:]
+    /// The sends that have taken effect, in the order of their outcomes.
+    var sends: [(message: Value, call: Call)] = []
   }
 
   private var logs: [String: Known] = [:]
@@ -125,6 +125,30 @@ private struct KnownLogs {
   private var positions: [String: [String: Int64]] = [:]
   /// Jepsen ends a history with polls of everything.
   private var lastPollOfJepsen: Call?
+
+  /// For each key and message that a successful operation has polled, those operations.
+  private var readers: [[Value]: [Call]] = [:]
+  /// The operations that both send and poll.
+  private var transactions: [Call] = []
+
+  init(_ history: History) {
+    for call in history.calls where call.isOK {
+      for case .poll(let answer) in LogStep.steps(of: call, call.outcome) {
+        for (key, pairs) in answer.members {
+          for pair in pairs.elements {
+            readers[[.text(key), pair.elements.last ?? .null], default: []].append(call)
+          }
+        }
+      }
+    }
+  }
+
+  /// The successful operations that have polled a message of this one.
+  private func readers(of call: Call) -> [Call] {
+    LogStep.steps(of: call, nil).flatMap { step -> [Call] in
+      if case .send(let key, let message, _) = step { readers[[.text(key), message]] ?? [] } else { [] }
+    }
+  }
 
   mutating func begin(_ call: Call) {
     invocations += 1
@@ -144,28 +168,40 @@ private struct KnownLogs {
 
   mutating func end(_ call: Call, _ outcome: Outcome) -> Anomaly? {
     let name = call.operation.function.name
-    // After anything but a successful send or poll, a consumer can be anywhere.
-    if outcome.kind != .ok || !["send", "poll", "txn"].contains(name) { positions[call.client] = nil }
     if name == "subscribe" { subscribers.insert(call.client) }
     if name == "assign" { subscribers.remove(call.client) }
-    guard outcome.kind == .ok else { return nil }
+    if name == "assign", outcome.kind == .ok {
+      let keys = call.operation.value?.elements.map(\.description) ?? []
+      positions[call.client] = positions[call.client]?.filter { keys.contains($0.key) }
+    } else if name != "txn", outcome.kind != .ok || !["send", "poll"].contains(name) {
+      // The consumer can be anywhere. That of a transaction that has not committed is where it was before.
+      positions[call.client] = nil
+    }
+    // A transaction of unknown outcome has committed as a whole if any of its messages was polled.
+    let hasCommitted = outcome.kind == .ok || outcome.kind == .info && !readers(of: call).isEmpty
+    guard hasCommitted else {
+      notePolls(ofAborted: call)
+      return nil
+    }
+    if name == "txn" { transactions.append(call) }
     if call.operation.function == .listOffsets {
       return outcome.value?.members.lazy.compactMap { [self] in check($0.value, of: $0.key, call) }.first
     }
     for step in LogStep.steps(of: call, outcome) {
       switch step {
       case .send(let key, let message, let offset):
+        logs[key]?.sends.append((message, call))
         guard let offset else { continue }
         if let anomaly = enter(message, key, offset, call) { return anomaly }
-        if let last = logs[key]!.lastSends.updateValue((offset, call), forKey: call.client), offset < last.offset,
-          last.call.end < call.call || last.call.place == call.place
-        {
-          let words = "gave \(call.client) the offset \(offset) of \(key) after \(last.offset)"
-          return Anomaly("offsets-ascend", call, words, besides: [last.call])
-        }
+        // Nobody knows when a send of unknown outcome has taken effect.
+        let invocations = outcome.kind == .ok ? invocations : .max
         let place = firstAcknowledged(in: key, from: offset)
         logs[key]!.acknowledged.insert((offset, invocations, call), at: place)
       case .poll(let answer):
+        guard outcome.kind == .ok else {
+          positions[call.client] = nil
+          continue
+        }
         let isJepsen = outcome.value?.list != nil
         if isJepsen { lastPollOfJepsen = call }
         let position = isJepsen && !subscribers.contains(call.client) ? positions[call.client] : nil
@@ -173,6 +209,44 @@ private struct KnownLogs {
         for key in Set(offsets.keys).union(answer.members.map(\.key)).sorted() {
           if let anomaly = poll(key, answer[key] ?? .null, from: offsets[key], call) { return anomaly }
         }
+      }
+    }
+    return nil
+  }
+
+  /// A transaction that has not committed must not have skipped messages either.
+  private mutating func notePolls(ofAborted call: Call) {
+    guard !subscribers.contains(call.client), var next = positions[call.client] else { return }
+    for case .poll(let answer) in LogStep.steps(of: call, call.outcome) {
+      for (key, pairs) in answer.members {
+        guard let first = pairs.elements.first?.elements.first?.integer, let from = next.removeValue(forKey: key)
+        else { continue }
+        logs[key]?.polls.append((from, [first], call))
+      }
+    }
+  }
+
+  /// A transaction must not poll a message before the transaction that has sent it has committed. So it cannot poll its own messages,
+  /// and no transactions can poll each other's in a cycle (Adya's G1c).
+  var anomalyOfTransactions: Anomaly? {
+    var open = Dictionary(uniqueKeysWithValues: transactions.map { ($0.place, readers(of: $0)) })
+    for first in transactions {
+      var path = [first]
+      var onPath: Set = [first.place]
+      while let last = path.last {
+        guard let next = open[last.place]?.popLast() else {
+          onPath.remove(path.removeLast().place)
+          continue
+        }
+        guard onPath.insert(next.place).inserted else {
+          let cycle = Array(path.drop { $0.place != next.place }.dropFirst())
+          let words =
+            cycle.isEmpty
+            ? "let a transaction poll its own message before it had committed"
+            : "let \(cycle.count + 1) transactions poll each other's messages in a cycle (G1c)"
+          return Anomaly("only-committed-messages-are-polled", next, words, besides: cycle)
+        }
+        path.append(next)
       }
     }
     return nil
@@ -189,10 +263,19 @@ private struct KnownLogs {
         return .violated(
           Anomaly("no-message-is-skipped", call, "skipped offset \(skipped) of \(key), which has a message"))
       }
+      var lastSends: [String: (offset: Int64, call: Call)] = [:]
+      for (message, call) in log.sends {
+        guard case let offset?? = log.sent[message],
+          let last = lastSends.updateValue((offset, call), forKey: call.client), offset < last.offset,
+          last.call.end < call.call || last.call.place == call.place
+        else { continue }
+        let words = "gave \(call.client) the offset \(offset) of \(key) after \(last.offset)"
+        return .violated(Anomaly("offsets-ascend", call, words, besides: [last.call]))
+      }
       for (offset, _, send) in log.acknowledged where !log.polled.contains(offset) {
         unseen += 1
         guard let poll = log.end.flatMap({ $0.offset <= offset ? $0.call : nil }) ?? lastPollOfJepsen,
-          send.end < poll.call
+          send.end < poll.call || poll.outcome?.value?.list != nil && log.polled.contains(where: { $0 > offset })
         else { continue }
         let words =
           "never returned message \(log.messages[offset] ?? .null), which it had acknowledged at offset \(offset) of \(key)"

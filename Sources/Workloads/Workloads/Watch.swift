@@ -20,6 +20,7 @@ extension Function {
 package struct Watch: Workload {
   package var name: String { "watch" }
   package var functions: [Function] { [.putWatched, .deleteWatched, .compact, .watch] }
+  package var otherFunctions: [Function] { [Function("write", of: "watch"), Function("final-watch", of: "watch")] }
   package var needsFinalReads: Bool { true }
   package var hasPlainReads: Bool { false }
 
@@ -57,6 +58,7 @@ package struct Watch: Workload {
   }
 
   package func check(_ history: History) -> WorkloadVerdict {
+    if history.calls.contains(where: { $0.outcome?.value?["log"] != nil }) { return Self.checkLogs(history) }
     var changes: [Int64: Change] = [:]
     var attempts: Set<[Value]> = []
     func enter(_ change: Change, at revision: Int64) -> Anomaly? {
@@ -102,6 +104,54 @@ package struct Watch: Workload {
     let events = watches.reduce(0) { $0 + $1.events.count }
     guard events > 0 else { return .inconclusive("not checked: no watch has returned an event") }
     return .held("\(HumanFormat.count(UInt64(events), "event")) checked")
+  }
+
+  /// In Jepsen's test of etcd, a watch returns the values since the last one, and the revision that it has reached. All watchers must
+  /// see the same values in the same order.
+  private static func checkLogs(_ history: History) -> WorkloadVerdict {
+    let writes = history.calls.filter { $0.operation.function.name == "write" && $0.outcome?.kind != .fail }
+    let written = Set(writes.compactMap(\.operation.value))
+    // A process that begins after this moment may continue the log of one that has crashed.
+    let firstCrash = history.calls.filter { $0.outcome?.kind == .info }.map(\.stop).min() ?? .max
+    var watchers: [String: (last: Value?, revision: Int64, seen: Set<Value>)] = [:]
+    var successors: [Value: (value: Value, call: Call)] = [:]
+    var ends: [Int64: (value: Value, call: Call)] = [:]
+    for call in history.calls where call.isOK {
+      guard let log = call.outcome?.value?["log"]?.elements else { continue }
+      var watcher = watchers.removeValue(forKey: call.client) ?? (call.call < firstCrash ? .null : nil, .min, [])
+      let revision = call.outcome?.value?["revision"]?.integer ?? watcher.revision
+      guard revision >= watcher.revision else {
+        return .violated(
+          Anomaly("events-are-ordered", call, "went back from revision \(watcher.revision) to \(revision)"))
+      }
+      for value in log {
+        guard written.contains(value) else {
+          return .violated(Anomaly("nothing-invented", call, "reported \(value), which nobody has written"))
+        }
+        guard watcher.seen.insert(value).inserted else {
+          return .violated(Anomaly("events-are-ordered", call, "reported a duplicate of \(value)"))
+        }
+        if let last = watcher.last, let other = successors.updateValue((value, call), forKey: last),
+          other.value != value
+        {
+          let place = last == .null ? "first" : "after \(last)"
+          let words = "reported \(value) \(place) to one watcher, and \(other.value) to another"
+          return .violated(Anomaly("no-event-is-missed", call, words, besides: [other.call]))
+        }
+        watcher.last = value
+      }
+      if call.operation.function.name == "final-watch", let last = watcher.last,
+        let other = ends.updateValue((last, call), forKey: revision), other.value != last
+      {
+        let words = "ended one watch with \(last) and another with \(other.value), both at revision \(revision)"
+        return .violated(Anomaly("no-event-is-missed", call, words, besides: [other.call]))
+      }
+      watcher.revision = revision
+      watchers[call.client] = watcher
+    }
+    guard !successors.isEmpty else { return .inconclusive("not checked: no watch has returned an event") }
+    guard ends.count <= 1 else { return .inconclusive("the final watches have ended at different revisions") }
+    return .held("\(HumanFormat.count(UInt64(successors.count), "event")) checked")
   }
 
   /// Each write has one revision, and revisions follow real time.

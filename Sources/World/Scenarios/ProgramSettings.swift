@@ -2,7 +2,17 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
+import FaultlineWorkloads
 import FaultlineWorld
+
+/// When a workload ends with reads of everything, although the scenario does not ask for them.
+package enum FinalReads: Hashable, Sendable {
+  case never
+  /// If the faults end early enough.
+  case ifThereIsTime
+  /// A run without them is inconclusive.
+  case always
+}
 
 /// The workload of a scenario, with its place.
 package typealias ClientOperations = (plan: Scenario.WorkloadPlan, field: Field)
@@ -27,6 +37,8 @@ package protocol ProgramSettings: Hashable, Sendable {
   func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field) throws(ScenarioError)
   /// The time in which the nodes receive requests without clients; nil if there are none.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>?
+  /// Whether this workload ends with final reads if neither it nor the scenario asks for them.
+  func finalReads(of workload: any Workload) -> FinalReads
   /// The sampler of a run of this duration whose scenario names none; nil to record all spans.
   func usualSampler(lasting duration: Nanoseconds) -> Sampler?
   /// Whether the nodes use processor time and memory.
@@ -56,8 +68,6 @@ package protocol VariedSettings: ProgramSettings {
 package protocol ProcessSettings: VariedSettings {
   /// Why this machine cannot run a valid scenario, such as a program that is not installed; nil if it can.
   var obstacle: String? { get }
-  /// Whether each workload ends with final reads, unless the scenario says otherwise.
-  var needsFinalReads: Bool { get }
   /// Whether the processes run in real time.
   var isRealTime: Bool { get }
   /// Why they do although the scenario does not ask for it; nil if they do not.
@@ -85,6 +95,7 @@ extension ProgramSettings {
     throws(ScenarioError)
   {}
   package func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { nil }
+  package func finalReads(of workload: any Workload) -> FinalReads { .ifThereIsTime }
   package func usualSampler(lasting duration: Nanoseconds) -> Sampler? { nil }
   package var usesResources: Bool { false }
   package var startsProcesses: Bool { Self.usesRealProcesses }

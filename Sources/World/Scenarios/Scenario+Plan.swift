@@ -51,9 +51,16 @@ extension Scenario.WorkloadPlan {
       source: source(generator), pacing: pacing, start: start, stop: stop, targets: nodes..<(nodes + clients))
     workload.only = only
     // Clients that run a process for each operation cannot begin all of them at once.
-    let interval = readingTime.map { $0 / Int64(max(1, generator.finalReads.count)) } ?? .milliseconds(10)
+    let interval = readingTime.map { $0 / Int64(max(1, generator.finalReads.count)) } ?? Self.readingInterval
     workload.finalReads = generator.finalReads.indices.map { (finalReads ?? stop) + interval * Int64($0) }
     return workload
+  }
+
+  private static let readingInterval = Nanoseconds.milliseconds(10)
+
+  /// How long the final reads through this many servers can take, if they are not spread.
+  package func longestReading(through servers: Int) -> Nanoseconds {
+    Self.readingInterval * Int64(operations.base.finalReads(after: mostOperations).count * (servers + 1)) + timeout
   }
 
   /// A bound for the numbers of the operations. It assumes that a client does not make more than one in a millisecond.

@@ -156,8 +156,9 @@ package struct Scenario: Hashable, Sendable {
     package var stop: Instant
     /// When clients begin to read everything; nil if they do not.
     package var finalReads: Instant?
+    package var usualFinalReads = FinalReads.never
     /// Whether the run proves too little without them.
-    package var needsFinalReads = false
+    package var needsFinalReads: Bool { usualFinalReads == .always }
     /// The time over which the final reads are spread; nil if one begins every 10 ms.
     package var readingTime: Nanoseconds?
     /// The numbers of the operations that are invoked, in ascending order; nil for all.

@@ -32,6 +32,13 @@ struct LineClientTests {
     }
   }
 
+  @Test("A script of the clients that does not exist is named before the run")
+  func missingScript() throws {
+    let run = try Self.run("pass", "cluster.server.client.command=python3 /scenario/other.py")
+    #expect(
+      run.answer.status == 69 && run.answer.errors.contains("other.py, and the clients"), "\(run.answer.errors)")
+  }
+
   @Test("One process answers all operations")
   func staysAlive() throws {
     let run = try Self.run("pass")
@@ -109,6 +116,8 @@ struct LineClientTests {
         "bank", "{ready: redis, options: {prot: 1}}", "[safety]",
         "the client has no such option; expected port or lease"
       ),
+      ("bank", "{ready: postgres, options: {isolation: serialisable}}", "[safety]", "expected read uncommitted"),
+      ("bank", "{ready: postgres, options: {rollback_every: 0}}", "[safety]", "rollback_every"),
       ("bank", "{get: {command: x}}", "[safety]", "this workload needs a client that stays alive"),
     ])
   func refusals(type: String, client: String, expect: String, words: String) throws {

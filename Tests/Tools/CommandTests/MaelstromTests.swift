@@ -34,6 +34,20 @@ struct MaelstromTests {
     #expect(answer.status == 0, "\(answer.text)")
   }
 
+  @Test(
+    "Transactions on lists are serializable on one node, and not on two that do not replicate", arguments: [1, 2])
+  func transactions(nodes: Int) throws {
+    let answer = try Self.run(
+      "plain", "txn-list-append", nodes: nodes, "workload.rate=300/s", "expect=[strict_serializable]")
+    #expect(answer.status == nodes - 1, "\(answer.text)")
+  }
+
+  @Test("Nodes that do not replicate give different answers to the final reads")
+  func unequalReplicas() throws {
+    let answer = try Self.run("plain", "lin-kv", nodes: 2, "workload.keys=2", "expect=[equal_replicas]")
+    #expect(answer.status == 1 && answer.text.contains("✗ equal_replicas"), "\(answer.text)")
+  }
+
   @Test("The network duplicates no request of a client")
   func duplicates() throws {
     let answer = try Self.run(

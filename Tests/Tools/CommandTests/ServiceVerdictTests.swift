@@ -100,9 +100,11 @@ struct ServiceVerdictTests {
       answer.text.contains("was not serving") && answer.text.contains("before the first fault"), "\(answer.text)")
   }
 
-  @Test("A loss of power after the last read is not judged")
+  @Test("A loss of power after the last operation is judged only by final reads")
   func neverRead() throws {
-    let answer = try Self.run("workload.stop=3s", "faults=[{at: 5s, for: 1s, power: n1}]", "expect=[linearizable]")
+    let fault = "faults=[{at: 5s, for: 1s, power: n1}]"
+    #expect(try Self.run("workload.stop=3s", fault, "expect=[linearizable]").status == 0)
+    let answer = try Self.run("workload.stop=3s", "workload.final_reads=none", fault, "expect=[linearizable]")
     #expect(answer.status == 2)
     #expect(answer.text.contains("the fault “power” at 5 s was not judged"), "\(answer.text)")
   }

@@ -266,7 +266,6 @@ struct HistoryReadingTests {
     ("{", false, "h:1:1: this map does not end; expected '}'"),
     ("[1]", false, "h:1:2: found '1'; expected an event such as {:type :invoke, :f :read, …}"),
     ("{\"process\":1}", false, "h:1:1: this event has no 'type'; it is required"),
-    ("JEPSEN\u{0}", true, "h:1:1: found Jepsen's binary format; expected the file history.edn of the same test"),
     ("{\"type\":\"done\",\"process\":1}", false, "h:1:9: found the type done; expected invoke, ok, fail or info"),
     (
       "{\"type\":\"ok\",\"operation\":1,\"op\":\"get\",\"key\":1}", false,

@@ -36,6 +36,11 @@ struct WorkloadTests {
     "1 invoke enqueue 1; 1 ok enqueue; 1 invoke enqueue 2; 1 ok enqueue; 2 invoke dequeue; 2 ok dequeue 1; "
   private static let changed =
     "1 invoke put 7; 1 ok put 2; 1 invoke delete; 1 ok delete 3; 1 invoke put 8; 1 ok put 4; "
+  private static let polls7 = #"3 invoke poll; 3 ok poll [["poll", {"0": [[1, 7]]}]]"#
+  /// In Jepsen's form.
+  private static let watched =
+    #"1 ok write 7; 1 ok write 8; 2 ok watch {"revision": 2, "log": [7]}; 2 ok final-watch {"revision": 3, "log": [8]}; "#
+    + "3 ok final-watch"
   private static let locked = #"1 invoke acquire; 2 invoke acquire; 1 ok acquire 1, "argument": null; "#
 
   @Test(
@@ -105,6 +110,33 @@ struct WorkloadTests {
         #"1 ok txn [["w", 0, 1]]; 1 fail txn [["w", 1, 1]]; 2 ok txn [["r", 0, 1], ["r", 1, null]]; 2 ok txn"#,
         #"[["r", 0, 1], ["r", 1, null]]"#, #"[["r", 0, 1], ["r", 1, 1]]"#, "nothing-invented"
       ),
+      (
+        "kafka", #"1 invoke txn [["send", 0, 7], ["poll"]]; 1 ok txn"#,
+        #"[["send", 0, [1, 7]], ["poll", {}]]; \#(polls7)"#,
+        #"[["send", 0, [1, 7]], ["poll", {"0": [[1, 7]]}]]"#, "only-committed-messages-are-polled"
+      ),
+      (
+        "kafka",
+        #"1 invoke txn [["send", 0, 7], ["poll"]]; 2 invoke txn [["send", 1, 8], ["poll"]]; "#
+          + #"2 ok txn [["send", 1, [1, 8]], ["poll", {"0": [[1, 7]]}]]; 1 ok txn"#,
+        #"[["send", 0, [1, 7]], ["poll", {}]]; 3 invoke poll; 3 ok poll [["poll", {"1": [[1, 8]]}]]"#,
+        #"[["send", 0, [1, 7]], ["poll", {"1": [[1, 8]]}]]"#, "only-committed-messages-are-polled"
+      ),
+      (
+        "kafka",
+        #"1 invoke txn [["send", 0, 7], ["send", 1, 8]]; 2 invoke txn [["send", 1, 9]]; 2 ok txn [["send", 1, [1, 9]]]; "#
+          + #"3 invoke poll; 3 ok poll [["poll", {"0": [[1, 7]], "1": [[1, 9]]}]]; 1 info txn"#,
+        #"[["send", 0, [1, 7]], ["send", 1, [2, 8]]]"#, #"[["send", 0, [1, 7]], ["send", 1, [1, 8]]]"#,
+        "one-message-at-each-offset"
+      ),
+      (
+        "kafka",
+        #"1 invoke txn [["send", 0, 7], ["send", 0, 8], ["send", 0, 9]]; 1 info txn; \#(polls7); "#
+          + #"3 invoke txn; 3 fail txn [["poll", {"0": [[2, 8]]}]]; 3 invoke assign [0]; 3 ok assign; 3 invoke txn; 3 ok txn"#,
+        #"[["poll", {"0": [[2, 8]]}]]"#, #"[["poll", {"0": [[1, 7]]}]]"#, "offsets-ascend"
+      ),
+      ("watch", watched, #"{"revision": 3, "log": [7, 8]}"#, #"{"revision": 3, "log": [8]}"#, "no-event-is-missed"),
+      ("watch", watched, #"{"revision": 3, "log": [7, 8]}"#, #"{"revision": 3, "log": [7]}"#, "no-event-is-missed"),
       ("total-queue", queued + "2 invoke dequeue; 2 ok dequeue", "2", "null", "no-element-is-lost"),
       (
         "watch", changed + "2 invoke watch 4; 2 ok watch", #"{"events": [[4, "a", 8]]}"#,

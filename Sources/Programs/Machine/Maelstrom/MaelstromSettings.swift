@@ -106,7 +106,9 @@ extension MaelstromSettings: ProcessSettings {
       .map { "\($0) does not exist, and the nodes are to read it" }
   }
   /// The clients watch the replicated workloads all the time.
-  package var needsFinalReads: Bool { false }
+  package func finalReads(of workload: any Workload) -> FinalReads {
+    workload is Register ? .ifThereIsTime : .never
+  }
   package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.obstacle != nil }
   package var realTimeReason: String? { programs.contains(where: \.isRealTime) ? nil : VirtualMachine.obstacle }
 

@@ -1,3 +1,4 @@
+import FaultlineLanguage
 import FaultlineWorkloads
 
 /// The clients that come with Faultline. Their programs are in the folder `Clients`.
@@ -42,6 +43,27 @@ enum ReadyClient: String, CaseIterable, Sendable {
     case .nats: ["port", "replicas"]
     case .redis: ["port", "lease"]
     case .zookeeper: ["port", "lease", "reads"]
+    }
+  }
+
+  /// Rejects a value with which the client could never work.
+  func check(_ option: String, _ field: Field) throws(ScenarioError) {
+    switch option {
+    case "port": _ = try field.integer(in: 1...65_535)
+    case "replicas", "rollback_every": _ = try field.integer(in: 1...1_000_000)
+    case "lease" where self == .etcd: _ = try field.integer(in: 1...1_000_000)
+    case "lease":
+      let expected = "a number of seconds above 0"
+      guard let seconds = Double(try field.text(expected)), seconds > 0, seconds.isFinite else {
+        throw field.mismatch(expected: expected)
+      }
+    case "reads": _ = try field.word(of: ["local", "linearizable"])
+    case "read_concern": _ = try field.word(of: ["local", "available", "majority", "linearizable", "snapshot"])
+    case "isolation":
+      let levels = ["read uncommitted", "read committed", "repeatable read", "serializable"]
+      let level = try field.text(alternatives(levels)).lowercased().map { "-_".contains($0) ? " " : $0 }
+      guard levels.contains(String(level)) else { throw field.mismatch(expected: alternatives(levels)) }
+    default: break
     }
   }
 

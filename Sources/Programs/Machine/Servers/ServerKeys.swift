@@ -123,12 +123,14 @@ extension ServerSettings.Client {
       {
         throw other.keyError("a ready client needs no command; remove one of the two")
       }
-      guard let known = client.ready?.options,
-        let name = client.options.keys.sorted().first(where: { !known.contains($0) }),
-        let options = fields.optional("options")
-      else { return }
-      throw (options.inner(name) ?? options).keyError(
-        "the client has no such option; expected \(alternatives(known))")
+      guard let ready = client.ready, let options = fields.optional("options") else { return }
+      for name in client.options.keys.sorted() {
+        let field = options.inner(name) ?? options
+        guard ready.options.contains(name) else {
+          throw field.keyError("the client has no such option; expected \(alternatives(ready.options))")
+        }
+        try ready.check(name, field)
+      }
     }
   }
 }

@@ -72,7 +72,11 @@ extension ServerSettings: ProcessSettings {
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
       chooses: true))
-  package var needsFinalReads: Bool { client.staysAlive }
+  package func finalReads(of workload: any Workload) -> FinalReads {
+    let canRead = workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
+    return client.staysAlive ? .always : canRead ? .ifThereIsTime : .never
+  }
+
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
   /// Each host is a set of real processes.
@@ -169,6 +173,13 @@ extension ServerSettings: ProcessSettings {
     }
     let image = image("", hosts: [])
     if let path = image.missingMount { return "\(path) does not exist, and the hosts are to read it" }
+    // Only a plain word is certain to be a file, and only a client is certain not to create it.
+    let scripts = client.command?.words.dropFirst().prefix(1).filter { $0.hasPrefix("/scenario/") } ?? []
+    if let path = scripts.map({ folder + $0.dropFirst("/scenario".count) }).first,
+      !path.contains("${"), !CommandWords.exists(path)
+    {
+      return "there is no file \(path), and the clients are to run it"
+    }
     let programs = nodes.indices.map { own[$0] ?? program } + variants
     let clients =
       [client.command, client.ready?.command]

@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineScenarios
+import FaultlineWorkloads
 import FaultlineWorld
 
 /// The settings of the program `raft-kv`.
@@ -55,6 +56,9 @@ package struct RaftSettings: Hashable, Sendable {
 }
 
 extension RaftSettings: VariedSettings, DrawnSettings {
+  /// Its checker sees the log of each server after each step.
+  package func finalReads(of workload: any Workload) -> FinalReads { .never }
+
   package static let about = ProgramDescription(
     "raft-kv", section: "raft",
     roles: [

@@ -22,9 +22,6 @@ package struct HistoryReader {
   {
     scanner = HistoryScanner(file: file, bytes: bytes)
     self.progress = progress
-    if bytes.starts(with: "JEPSEN".utf8) {
-      throw scanner.error("found Jepsen's binary format; expected the file history.edn of the same test")
-    }
     try scanner.blank()
     if scanner.byte == UInt8(ascii: "[") || scanner.byte == UInt8(ascii: "(") {
       opening = scanner.position

@@ -152,7 +152,8 @@ struct DirectAnomalies {
       note(.g1b) {
         let state = "\($0.label(reader)) read \($0.words(read: read))"
         return (
-          "\(state), an intermediate state: \($0.label(writer)) changed it again before it committed",
+          "\(state), an intermediate state: \($0.label(writer)) changed it again before it committed, "
+            + "or that change was lost",
           [writer, reader]
         )
       }

@@ -140,9 +140,10 @@ package struct Isolation: Sendable {
     let models = ruledOut.map(\.name).joined(separator: ", ")
     let left = IsolationModel.all.filter { !isRuledOut($0) }
     let strongest = left.filter { model in !left.contains { $0 != model && $0.includes(model) } }.map(\.name)
+    let remain = strongest.count == 1 ? "remains is" : "remain are"
     return
       "found \(anomalies.map(\.anomaly.name).joined(separator: ", ")), which rules out \(models) and all stronger models"
-      + (strongest.isEmpty ? "" : "; the strongest that remain are \(strongest.joined(separator: ", "))")
+      + (strongest.isEmpty ? "" : "; the strongest that \(remain) \(strongest.joined(separator: ", "))")
   }
 }
 

@@ -65,6 +65,13 @@ def answer(body, sender):
             return {"type": "error", "code": 22}
         case "cas":
             store[body["key"]] = body["to"]
+        case "txn":
+            for step in body["txn"]:
+                if step[0] == "r":
+                    step[2] = list(store.get(step[1], []))
+                else:
+                    store.setdefault(step[1], []).append(step[2])
+            return {"txn": body["txn"]}
         case "send":
             log = logs.setdefault(int(body["key"]), [])
             log.append([len(log), body["msg"]])
