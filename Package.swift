@@ -124,7 +124,7 @@ let programs: [Target] = [
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
   // The ready clients travel inside the program.
   program(
-    "Machine", "Sockets Storage Processes",
+    "Machine", "Compression Sockets Storage Processes",
     embeds: ["faultline", "etcd", "http", "mongodb", "nats", "redis", "sql", "zookeeper"].map {
       "Clients/\($0)_client.py"
     }),
@@ -135,7 +135,7 @@ let experiments: [Target] = [
   target("Experiments/ScenarioLanguage", "Scenarios System", [yams]),
   target("Experiments/Experiments", "Kernel Histories ScenarioLanguage Compression"),
   target("Experiments/Search", "Experiments CMalloc"),
-  target("Experiments/Reports", "Primitives Telemetry Node World Histories Outcomes"),
+  target("Experiments/Reports", "Primitives Telemetry Node System World Histories Outcomes"),
   // What runs in a page travels inside the program.
   target(
     "Experiments/Pages", "Reports",

@@ -49,15 +49,53 @@ def command_line(command):
     return command if isinstance(command, str) else shlex.join(command)
 
 
+def role_of(node):
+    return node.rstrip("0123456789")
+
+
+def servers_of(cluster):
+    """The settings of each node, by its name."""
+    own = {}
+    for role, settings in cluster.get("roles", {}).items():
+        names = [f"{role}{place + 1}" for place in range(settings["count"])] if settings.get("count", 1) > 1 else [role]
+        own |= {name: settings.get("server", {}) for name in names}
+    given = cluster.get("nodes", 0)
+    for node in given if isinstance(given, list) else [f"n{place + 1}" for place in range(given)]:
+        own |= {node: {}} if isinstance(node, str) else {node["name"]: node.get("server", {})}
+    common = {key: value for key, value in cluster["server"].items() if key != "init"}
+    servers = {name: common | settings for name, settings in own.items()}
+    first = next(iter(servers.values()))
+    first |= {key: value for key, value in cluster["server"].items() if key == "init"}
+    return servers
+
+
+def start_time(server, servers):
+    """Nothing asks a native server whether it is ready, so each role gets 30 seconds."""
+    return max((30 + start_time(other, servers) for name, other in servers.items() if role_of(name) in server.get("after", [])), default=0)
+
+
 def prepare_node(folder, node, server, addresses):
+    def listed(match):
+        group, form, separator = match[1], match[2], match[3] or ","
+        roles = {"peers": role_of(node), "others": role_of(node)}
+        names = [name for name in addresses if group == "nodes" or role_of(name) == roles.get(group, group)]
+        entries = (form.replace("%name", name).replace("%ip", addresses[name]).replace("%number", str(list(addresses).index(name) + 1))
+                   for name in names if (group, name) != ("others", node))
+        return separator.replace("\\n", "\n").join(entries)
+
     def expand(text):
+        text = re.sub(r"\$\{(\w+)\|([^|}]*)(?:\|([^}]*))?\}", listed, text)
         values = {"name": node, "ip": addresses[node], "number": list(addresses).index(node) + 1}
         values |= {f"{name}.ip": ip for name, ip in addresses.items()}
         return re.sub(r"\$\{([\w.]+)\}", lambda match: str(values.get(match[1], match[0])), text)
 
     variables = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/data", "USER": "faultline", "LANG": "C.UTF-8", "TZ": "UTC"} | server["environment"]
     environment = ["env", "-i", *(expand(f"{name}={value}") for name, value in variables.items()), "sh", "-c"]
-    steps = [shlex.join([*environment, expand(command_line(server[key]))]) for key in ("setup", "command") if key in server]
+    line = lambda command: shlex.join([*environment, expand(command_line(command))])
+    steps = [line(server["setup"])] if "setup" in server else []
+    steps += [f"({line(command)} &)" for command in server.get("processes", {}).values()]
+    steps += [f"((sleep 30; {line(server['init'])}) &)"] if "init" in server else []
+    steps += [line(server["command"])]
     files = {
         "start": " && ".join(["cd /data", *steps]),
         "hosts": "127.0.0.1 localhost\n" + "".join(f"{ip} {name}\n" for name, ip in addresses.items()),
@@ -73,19 +111,17 @@ def prepare_node(folder, node, server, addresses):
 
 
 def run_natively(cluster, seconds):
-    given = cluster["nodes"] if isinstance(cluster["nodes"], list) else [f"n{place + 1}" for place in range(cluster["nodes"])]
-    nodes = [{"name": node} if isinstance(node, str) else node for node in given]
-    addresses = {node["name"]: f"10.0.0.{number}" for number, node in enumerate(nodes, 1)}
+    servers = servers_of(cluster)
+    addresses = {name: f"10.0.0.{number}" for number, name in enumerate(servers, 1)}
     script = ["set -e; mount -t tmpfs run /run; ip link add switch up type bridge mcast_snooping 0"]
     with tempfile.TemporaryDirectory() as folder:
-        for node in nodes:
-            name, server = node["name"], cluster["server"] | node.get("server", {})
+        for name, server in servers.items():
             prepare_node(pathlib.Path(folder, name), name, server, addresses)
             start = shlex.join(["unshare", "-muipf", "sh", "-ec", NODE, "node", f"{folder}/{name}/root", server["folder"]])
             script += [
                 f"ip netns add {name}; ip link add v{name} up master switch type veth peer eth0 netns {name}",
                 f"ip -n {name} address add {addresses[name]}/8 dev eth0; ip -n {name} link set eth0 up; ip -n {name} link set lo up",
-                f"ip netns exec {name} {start} &",
+                f"(sleep {start_time(server, servers)}; ip netns exec {name} {start}) &",
             ]
         # All processes end with the first one of their namespace.
         words = ["unshare", "-nmpf", "--kill-child", "sh", "-c", "\n".join([*script, f"sleep {seconds}"])]

@@ -7,7 +7,6 @@ server crashes. With --all-workloads, it must also pass every workload that it h
 import concurrent.futures
 import json
 import pathlib
-import re
 import subprocess
 import sys
 import tempfile
@@ -26,11 +25,6 @@ def run(client, **settings):
     return done.returncode, json.loads(done.stdout) if done.stdout else {"expectations": [], "error": done.stderr}, history
 
 
-def start_of(client):
-    number, unit = re.search(r"start: (\d+)(m?s)", (FOLDER / f"{client}.yaml").read_text()).groups()
-    return int(number) * (1000 if unit == "s" else 1)
-
-
 def problems(status, summary):
     details = [each["detail"] for each in summary["expectations"] if each["verdict"] != "held"]
     return "" if status == 0 else f"exit code {status}: {details or summary.get('error')}"
@@ -42,15 +36,11 @@ def own_scenario(client):
 
 def outcomes(client):
     """A write that is reported as failed, but has taken effect, makes the history not linearizable."""
-    start = start_of(client)
-    faults = [
-        f"{{at: {start + 1000}ms, for: 5s, link: {{from: [n1, n2, n3], to: clients, loss: 10%}}}}",
-        f"{{at: {start + 7000}ms, for: 1500ms, crash: [n1, n2, n3]}}",
-    ]
+    faults = ["{at: 1s, for: 5s, link: {from: [n1, n2, n3], to: clients, loss: 10%}}", "{at: 7s, for: 1500ms, crash: [n1, n2, n3]}"]
     if "nodes: 1" in (FOLDER / f"{client}.yaml").read_text():
         faults = [fault.replace("[n1, n2, n3]", "n1") for fault in faults]
-    workload = f"{{type: register, keys: 8, clients: 3, think: 20ms, start: {start}ms}}"
-    status, summary, history = run(client, duration=f"{start + 20000}ms", workload=workload, faults=f"[{', '.join(faults)}]", expect="[safety, linearizable]")
+    workload = "{type: register, keys: 8, clients: 3, think: 20ms}"
+    status, summary, history = run(client, duration="20s", workload=workload, faults=f"[{', '.join(faults)}]", expect="[safety, linearizable]")
     written = {event["operation"]: event["value"] for event in history if event["type"] == "invoke" and event["op"] == "put"}
     read = {event["value"] for event in history if event["type"] == "ok" and event["op"] == "get"}
     ends = [(event["type"], written[event["operation"]] in read) for event in history if event["operation"] in written]
@@ -60,12 +50,11 @@ def outcomes(client):
 
 
 def workload(client, name):
-    start = start_of(client)
     # MongoDB's transactions work on snapshots, which allow write skew.
     model = MODELS.get(name, "safety").replace("strict_serializable", "snapshot_isolation" if client == "mongodb" else "strict_serializable")
-    plan = f"{{type: {name}, clients: 3, rate: 60/s, timeout: 2s, start: {start}ms, stop: {start + 3000}ms}}"
+    plan = f"{{type: {name}, clients: 3, rate: 60/s, timeout: 2s, stop: 3s}}"
     expect = "[safety]" if model == "safety" else f"[safety, {model}]"
-    status, summary, _ = run(client, duration=f"{start + 20000}ms", workload=plan, faults="[]", expect=expect)
+    status, summary, _ = run(client, duration="20s", workload=plan, faults="[]", expect=expect)
     return None if "does not have these operations" in summary.get("error", "") else problems(status, summary)
 
 

@@ -41,7 +41,7 @@ done
 python3 - "$out/runs.jsonl" "$runs" <<'PY'
 import collections, json, sys
 # The expectations that these scenarios are meant to miss.
-failing = {"redis-sentinel": ["linearizable"], "kv-power": ["linearizable"], "nats-power": ["recovers"]}
+failing = {"redis-sentinel": ["linearizable"], "kv-power": ["linearizable"], "nats-power": ["linearizable"]}
 scenarios = collections.defaultdict(list)
 for run in map(json.loads, open(sys.argv[1])):
     scenarios[run["scenario"]].append(run)

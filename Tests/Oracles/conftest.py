@@ -3,7 +3,7 @@
     python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
     venv/bin/pytest Tests/Oracles
 
-It needs Debian's packages prometheus, prometheus-alertmanager and curl.
+It needs Debian's packages prometheus, prometheus-alertmanager, curl, gdb and tshark, and those of scenarios/servers/operations/shop.yaml.
 """
 
 import json

@@ -2,6 +2,7 @@
 
 import json
 import math
+import os
 import re
 import socket
 import subprocess
@@ -48,27 +49,38 @@ def rules(files):
 
 @pytest.fixture(scope="module")
 def query(runs, tmp_path_factory):
-    """Asks a Prometheus that has the metrics of all runs, and returns the series that have a number at some time."""
-    data = tmp_path_factory.mktemp("data")
-    for folder in runs:
+    """Asks a Prometheus that has the metrics of all runs, and returns the series that have a number at some time.
+
+    If the variable VICTORIA_METRICS names that program, it is asked instead, and gets the metrics by OTLP.
+    """
+    data, victoria, start = tmp_path_factory.mktemp("data"), os.environ.get("VICTORIA_METRICS"), START
+    for folder in [] if victoria else runs:
         tool("promtool", "tsdb", "create-blocks-from", "openmetrics", folder / "metrics.om", data)
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"
 
     def query(expression, **variables):
         variables = {"scenario": ".*", "run": ".*", "node": ".*", "window": "10s", "__range": "10m"} | variables
-        form = {"query": re.sub(r"\$(\w+)", lambda name: variables[name[1]], expression), "start": START, "end": START + 300, "step": 1}
+        form = {"query": re.sub(r"\$(\w+)", lambda name: variables[name[1]], expression), "start": start, "end": start + 300, "step": 1}
         with urllib.request.urlopen(f"http://{address}/api/v1/query_range", urllib.parse.urlencode(form).encode()) as answer:
             return [series for series in json.load(answer)["data"]["result"] if any(math.isfinite(float(v)) for _, v in series["values"])]
 
-    options = ["--config.file=/dev/null", f"--storage.tsdb.path={data}", "--storage.tsdb.retention.time=100y", f"--web.listen-address={address}"]
-    with subprocess.Popen(["timeout", "900", "prometheus", *options], stderr=subprocess.DEVNULL) as server:
+    words = ["prometheus", "--config.file=/dev/null", f"--storage.tsdb.path={data}", "--storage.tsdb.retention.time=100y", f"--web.listen-address={address}"]
+    if victoria:
+        words = [victoria, f"-storageDataPath={data}", f"-httpListenAddr={address}"]
+    with subprocess.Popen(["timeout", "900", *words], stderr=subprocess.DEVNULL) as server:
         while server.poll() is None:
             try:
                 query("vector(1)")
                 break
             except OSError:
                 time.sleep(0.1)
+        if victoria:
+            options = ["--otlp", f"http://{address}/opentelemetry", "--only", "metrics", "--encoding", "protobuf", "--shift-to-now"]
+            done = faultline("export", *runs, *options)
+            assert done.returncode == 0, done.stderr
+            start = int(re.search(r"from=(\d+)", done.stdout)[1]) / 1000
+            urllib.request.urlopen(f"http://{address}/internal/force_flush").close()
         yield query
         server.terminate()
 

@@ -7,7 +7,7 @@ import pytest
 from conftest import FAULTLINE, ROOT
 
 
-@pytest.mark.parametrize("page", ["telemetry", "dashboards", "alerts", "policies", "transactions", "histories"])
+@pytest.mark.parametrize("page", ["telemetry", "dashboards", "alerts", "policies", "transactions", "histories", "clusters", "listening"])
 def test_examples(page, tmp_path):
     for name in "scenarios", "rules", "python":
         (tmp_path / name).symlink_to(ROOT / name)

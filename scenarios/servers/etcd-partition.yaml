@@ -3,9 +3,5 @@ name: etcd-partition
 extends: etcd-steady.yaml
 description: >-
   The leader of etcd is cut off from the other members for five seconds. Clients still reach it.
-faults:
-  - {at: 6s, for: 5s, partition: {isolate: leader}}
-expect:
-  - safety
-  - linearizable
-  - recovers: {within: 5s}
+faults: [{at: 2s, for: 5s, partition: {isolate: leader}}]
+expect: [safety, linearizable, recovers: {within: 5s}]

@@ -1,7 +1,7 @@
 faultline: 1
 name: etcd-steady
 description: Three members of etcd, used with etcdctl, without faults.
-duration: 20s
+duration: 16s
 cluster:
   nodes: 3
   program: server
@@ -10,17 +10,14 @@ cluster:
       etcd --name ${name} --data-dir etcd
       --listen-peer-urls http://${ip}:2380 --initial-advertise-peer-urls http://${name}:2380
       --listen-client-urls http://${ip}:2379 --advertise-client-urls http://${name}:2379
-      --initial-cluster n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
+      --initial-cluster ${peers|%name=http://%name:2380}
     leader: {from: became leader, until: became follower}
+    ready: {line: ready to serve client requests, port: 2379}
     client:
       get:
         command: etcdctl --endpoints ${server}:2379 get ${key} --print-value-only
       put:
         command: etcdctl --endpoints ${server}:2379 put ${key} ${value}
-network:
-  latency: 1ms..3ms
-workload: {type: commands, clients: 2, rate: 4/s, mix: {put: 50%, get: 50%}, keys: 3, start: 4s, stop: 19s}
-expect:
-  - safety
-  - linearizable
-  - {measure: availability, at_least: 100%}
+network: {latency: 1ms..3ms}
+workload: {type: register, clients: 2, rate: 4/s, keys: 3, stop: 15s}
+expect: [safety, linearizable, {measure: availability, at_least: 100%}]

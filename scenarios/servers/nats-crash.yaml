@@ -3,9 +3,5 @@ name: nats-crash
 extends: nats-steady.yaml
 description: >-
   The leader of a JetStream stream is killed, and starts again twelve seconds later.
-faults:
-  - {at: 22s, for: 12s, crash: leader}
-expect:
-  - safety
-  - linearizable
-  - recovers: {within: 20s}
+faults: [{at: 12s, for: 12s, crash: leader}]
+expect: [safety, linearizable, recovers: {within: 20s}]

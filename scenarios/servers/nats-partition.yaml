@@ -3,9 +3,5 @@ name: nats-partition
 extends: nats-steady.yaml
 description: >-
   The leader of a JetStream stream is cut off from the other servers for twelve seconds.
-faults:
-  - {at: 22s, for: 12s, partition: {isolate: leader}}
-expect:
-  - safety
-  - linearizable
-  - recovers: {within: 20s}
+faults: [{at: 12s, for: 12s, partition: {isolate: leader}}]
+expect: [safety, linearizable, recovers: {within: 20s}]

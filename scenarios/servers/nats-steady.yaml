@@ -1,7 +1,7 @@
 faultline: 1
 name: nats-steady
 description: Three NATS servers with a replicated JetStream stream, used as a key-value store, without faults.
-duration: 60s
+duration: 50s
 cluster:
   nodes: 3
   program: server
@@ -11,14 +11,10 @@ cluster:
       nats.conf: |
         server_name: ${name}
         jetstream {store_dir: /data}
-        cluster {name: test, listen: "${ip}:6222", routes: ["nats://n1:6222", "nats://n2:6222", "nats://n3:6222"]}
+        cluster {name: test, listen: "${ip}:6222", routes: [${peers|"nats://%name:6222"}]}
     leader: {from: new stream leader}
-    client:
-      command: python3 /scenario/clients/nats.py ${number} n1 n2 n3
-network:
-  latency: 1ms..3ms
-workload: {type: own, clients: 2, start: 10s}
-expect:
-  - safety
-  - linearizable
-  - {measure: availability, at_least: 100%}
+    ready: {command: python3 /scenario/clients/nats.py create}
+    client: {command: 'python3 /scenario/clients/nats.py ${number} ${nodes|%name| }'}
+network: {latency: 1ms..3ms}
+workload: {type: own, clients: 2}
+expect: [safety, linearizable, {measure: availability, at_least: 100%}]

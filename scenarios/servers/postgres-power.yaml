@@ -3,9 +3,5 @@ name: postgres-power
 extends: postgres-steady.yaml
 description: >-
   Primary and replica lose power, and with it writes that they have not synced.
-faults:
-  - {at: 8s, for: 3s, power: all}
-expect:
-  - safety
-  - linearizable
-  - recovers: {within: 5s, of: writes}
+faults: [{at: 3s, for: 3s, power: all}]
+expect: [safety, linearizable, recovers: {within: 5s, of: writes}]

@@ -1,10 +1,10 @@
 faultline: 1
 name: postgres-steady
 description: PostgreSQL with a synchronous replica, used with psql, without faults.
-duration: 20s
+duration: 15s
 cluster:
-  nodes:
-    - name: primary
+  roles:
+    primary:
       server:
         setup: |
           set -e
@@ -12,9 +12,10 @@ cluster:
           echo 'create table kv (k text primary key, v bigint)' | postgres --single postgres
           cat settings.conf >>db/postgresql.conf
           echo 'host all,replication all all trust' >>db/pg_hba.conf
-    - name: replica
+    replica:
       server:
-        setup: until pg_basebackup -h primary -D db --write-recovery-conf --no-sync --checkpoint=fast; do sleep 1; done
+        after: primary
+        setup: pg_basebackup -h primary -D db --write-recovery-conf --no-sync --checkpoint=fast
   program: server
   server:
     command: postgres
@@ -32,16 +33,13 @@ cluster:
         recovery_init_sync_method = syncfs
     leader: {from: ready to accept connections}
     highlight: synchronous standby|automatic recovery
+    ready: {command: pg_isready -h localhost}
     client:
       get:
         command: psql -h primary -Atc "select v from kv where k = '${key}'"
       put:
         command: psql -h primary -Atc "insert into kv values ('${key}', ${value}) on conflict (k) do update set v = ${value}"
         fail: connection to server .* failed
-network:
-  latency: 1ms..3ms
-workload: {type: commands, clients: 2, rate: 4/s, mix: {put: 50%, get: 50%}, keys: 3, start: 5s, stop: 19s}
-expect:
-  - safety
-  - linearizable
-  - {measure: availability, at_least: 100%}
+network: {latency: 1ms..3ms}
+workload: {type: register, clients: 2, rate: 4/s, keys: 3, stop: 14s}
+expect: [safety, linearizable, {measure: availability, at_least: 100%}]

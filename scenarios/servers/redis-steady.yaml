@@ -1,24 +1,25 @@
 faultline: 1
 name: redis-steady
 description: A Redis master with two replicas and three sentinels, without faults.
-duration: 20s
+duration: 16s
 cluster:
-  nodes:
-    - n1
-    - {name: n2, server: &replica {setup: 'echo replicaof ${n1.ip} 6379 >>redis.conf'}}
-    - {name: n3, server: *replica}
-    - name: s1
-      server: &sentinel
+  roles:
+    main: {}
+    replica:
+      count: 2
+      server: {after: main, setup: 'echo replicaof ${main.ip} 6379 >>redis.conf', ready: {line: 'sync: Finished with success'}}
+    sentinel:
+      count: 3
+      server:
+        # A sentinel asks the master for its replicas only every ten seconds.
+        after: replica
         command: redis-sentinel sentinel.conf
         files:
           sentinel.conf: |
-            sentinel monitor main ${n1.ip} 6379 2
+            sentinel monitor main ${main.ip} 6379 2
             sentinel down-after-milliseconds main 2000
             sentinel failover-timeout main 5000
-        # A sentinel asks the master for its replicas only every ten seconds, so it starts after them.
-        setup: sleep 1
-    - {name: s2, server: *sentinel}
-    - {name: s3, server: *sentinel}
+        ready: {port: 26379}
   program: server
   server:
     command: redis-server redis.conf
@@ -30,19 +31,16 @@ cluster:
         repl-diskless-sync-delay 0
     leader: {from: ':M .*(Ready to accept|MASTER MODE)', until: ':S '}
     highlight: '\+odown master|\+promoted-slave|MASTER MODE|Flushing old data'
+    ready: {port: 6379}
     client:
       # Each operation asks a sentinel for the master first.
-      servers: [s1, s2, s3]
+      servers: sentinel
       get:
         command: /scenario/clients/redis.sh ${server} get ${key}
       put:
         command: /scenario/clients/redis.sh ${server} set ${key} ${value}
         ok: ^OK$
         fail: Could not connect|READONLY|LOADING
-network:
-  latency: 1ms..3ms
-workload: {type: commands, clients: 2, rate: 6/s, mix: {put: 50%, get: 50%}, keys: 8, start: 4s, stop: 19s}
-expect:
-  - safety
-  - linearizable
-  - {measure: availability, at_least: 100%}
+network: {latency: 1ms..3ms}
+workload: {type: register, clients: 2, rate: 6/s, keys: 8, stop: 15s}
+expect: [safety, linearizable, {measure: availability, at_least: 100%}]

@@ -121,7 +121,9 @@ struct ExpectationEvaluator {
   private var unreadFault: String? {
     let nodes = clients.scenario.cluster.nodes.count
     let losses = clients.recording.faults.flatMap(\.occurrences).filter { occurrence in
-      Self.losingFaults.contains(occurrence.action?.kind ?? "") && occurrence.hosts.contains { $0.index < nodes }
+      let endsServers = (occurrence.action?.fault as? any Action)?.endsServers ?? false
+      return (endsServers || Self.losingFaults.contains(occurrence.action?.kind ?? ""))
+        && occurrence.hosts.contains { $0.index < nodes }
     }
     guard let last = losses.max(by: { ($0.until ?? .never, $0.from) < ($1.until ?? .never, $1.from) }),
       let kind = last.action?.kind, let begin = losses.map(\.from).max()?.nanoseconds

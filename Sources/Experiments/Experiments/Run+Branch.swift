@@ -18,10 +18,29 @@ extension Run {
     goesOn: @escaping @Sendable () -> Bool, tell: @escaping (BranchPoint) throws -> Void
   ) throws {
     let branching = Branching(
-      run: self, moments: moments.filter { $0 <= .zero + scenario.duration }, seeds: seeds,
+      run: self, moments: moments, seeds: seeds,
       fingerprint: fingerprint,
       jobs: jobs, goesOn: goesOn, tell: tell)
     try scenario.simulate(seed: seed, for: branching).get()
+  }
+
+  private struct Future: SimulationVisitor {
+    /// nil after an interruption.
+    typealias Outcome = (failed: Bool, FailureFingerprint?)?
+
+    let run: Run
+    let moment: Instant
+    let seed: UInt64
+    let goesOn: @Sendable () -> Bool
+
+    func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Outcome where J.Watched == P {
+      simulation.run(until: moment, while: goesOn).flatMap { _ in finish(&simulation) }
+    }
+
+    func finish<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Outcome where J.Watched == P {
+      simulation.reseed(seed)
+      return run.finish(&simulation, while: goesOn).map { ($0.verdict == .violation, $0.fingerprint) }
+    }
   }
 
   private struct Branching: SimulationVisitor {
@@ -36,7 +55,9 @@ extension Run {
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Result<Void, any Error>
     where J.Watched == P {
       for moment in moments {
-        guard simulation.run(until: moment, while: goesOn) == .reached, let point = futures(of: simulation) else {
+        guard simulation.run(until: moment, while: goesOn) == .reached, simulation.now == moment,
+          let point = futures(of: simulation)
+        else {
           break
         }
         do { try tell(point) } catch { return .failure(error) }
@@ -53,9 +74,13 @@ extension Run {
         let last = min(seeds.upperBound, next + UInt64(jobs) - 1)
         let (run, trunk, goesOn) = (run, simulation, goesOn)
         let results = concurrently(Array(next...last)) { seed -> (failed: Bool, FailureFingerprint?)? in
+          let future = Future(run: run, moment: trunk.now, seed: seed, goesOn: goesOn)
+          // Real processes cannot be copied, so each of their futures repeats the run up to the moment.
+          guard !run.scenario.cluster.program.startsProcesses else {
+            return run.scenario.simulate(seed: run.seed, for: future)
+          }
           var branch = trunk.fork()
-          branch.reseed(seed)
-          return run.finish(&branch, while: goesOn).map { ($0.verdict == .violation, $0.fingerprint) }
+          return future.finish(&branch)
         }.compactMap(\.self)
         // If a run was interrupted, the counts for this moment would be incomplete.
         guard results.count == Int(last - next) + 1 else { return nil }

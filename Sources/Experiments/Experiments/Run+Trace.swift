@@ -13,11 +13,10 @@ extension Run {
   ) -> (trace: EventTrace, end: Checkpoint)? {
     scenario.simulate(
       seed: seed, eventRecording: .trace,
-      for: Tracing(end: .zero + scenario.duration, budget: budget, progress: progress))
+      for: Tracing(budget: budget, progress: progress))
   }
 
   private struct Tracing: SimulationVisitor {
-    let end: Instant
     let budget: UInt64
     let progress: (Progress) -> Bool
 
@@ -25,7 +24,7 @@ extension Run {
     where J.Watched == P {
       while true {
         let left = min(simulation.eventsBetweenLooks, budget - simulation.events)
-        let stop = J.run(&simulation, until: end, budget: left)
+        let stop = J.run(&simulation, until: simulation.end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
         guard progress(Progress(checkpoint)) else { return nil }
         if stop != .budget || simulation.events >= budget { return (simulation.eventTrace(), checkpoint) }

@@ -91,12 +91,12 @@ package struct Run: Sendable {
     let progress: (Progress) -> Bool
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> RunResult? where J.Watched == P {
-      let end = Instant.zero + run.scenario.duration
       var tape = TapeRecorder()
       var states = AbstractStates(nodes: run.scenario.cluster.nodes.count)
       var passedLines = 0
       while true {
         let left = min(simulation.eventsBetweenLooks, run.budget - simulation.events)
+        let end = simulation.end
         let stop =
           run.coverage
           ? states.run(&simulation, until: end, budget: left) : J.run(&simulation, until: end, budget: left)
@@ -127,7 +127,7 @@ package struct Run: Sendable {
     _ simulation: inout Simulation<P, J>, while goesOn: @escaping () -> Bool
   ) -> RunResult? where J.Watched == P {
     let left = budget - min(budget, simulation.events)
-    guard let stop = simulation.run(until: .zero + scenario.duration, budget: left, while: goesOn) else {
+    guard let stop = simulation.run(until: .never, budget: left, while: goesOn) else {
       return nil
     }
     return result(simulation, stop, checkpoints: [], while: goesOn)
@@ -149,10 +149,13 @@ package struct Run: Sendable {
     _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint], states: [UInt64] = [],
     isRepeatable: Bool = true, while goesOn: @escaping () -> Bool
   ) -> RunResult? where J.Watched == P {
-    let recording = simulation.recording()
+    var recording = simulation.recording()
+    // Judges compare the times of the run with those of the scenario.
+    let scenario = scenario.delayed(by: recording.readyAt - .zero)
     var checker = simulation.checker
     checker.finish(at: simulation.now)
     let processes = checker.processes
+    recording.exported = processes?.exported ?? recording.exported
     let isComplete = stop == .reached && processes?.limit == nil
     let clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now)
     let live = liveNodes(of: simulation)
@@ -183,9 +186,10 @@ package struct Run: Sendable {
     }
     let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
     let own = checker.marks(programs, recording.history)
-    let marks = scenario.cluster.program.kind.marks(operations: scenario.operationWindow != nil).map {
+    var marks = scenario.cluster.program.kind.marks(operations: scenario.operationWindow != nil).map {
       MarkCount(name: $0.name, count: $0.count?(recording) ?? own[$0] ?? 0)
     }
+    marks += processes?.properties ?? []
     var stall: Stall?
     // Real processes are run only once.
     if isComplete, isRepeatable, processes == nil, let (bound, operations) = scenario.recovery,
@@ -203,7 +207,9 @@ package struct Run: Sendable {
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
     let unread = clients.doubts(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
-    var doubts = isComplete ? (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) + unread : []
+    let failed = recording.failedActions
+    var doubts =
+      isComplete ? failed + (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) + unread : []
     // The other doubts tell why the workload could show nothing.
     if isComplete, doubts.isEmpty { doubts = judgment.doubts }
     var proof = violations.first?.invariant == judgment.violations.first?.invariant ? judgment.proof : nil
@@ -212,13 +218,13 @@ package struct Run: Sendable {
       processes?.limit.map { [$0] }
       ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) }
     var result = RunResult(
-      scenario: scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
+      scenario: self.scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
       findings: (isComplete ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now)) + shortcomings,
       explanation: explanation, proof: proof, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
-      crashPoints: processes?.crashPoints ?? [], checkpoints: checkpoints)
+      crashPoints: processes?.crashPoints ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints)
     if let remark = companion?.remark ?? processes?.remark ?? result.losses,
       let first = result.findings.firstIndex(where: { $0.outcome != .held })
     {
@@ -301,6 +307,8 @@ package struct RunResult: Hashable, Sendable {
   package let startedFiles: Set<String>?
   package let approximations: [Approximation]
   package let crashPoints: [CrashPoint]
+  /// The packets of real programs as a pcap file; empty unless they were requested.
+  package let capture: [UInt8]
   /// Intermediate states of the run, for comparison with a replay.
   package let checkpoints: [Checkpoint]
   package internal(set) var recordedTrace: RecordedTrace?

@@ -41,9 +41,10 @@ extension RunResult {
       measure.resolution = figures.resolution.flatMap { $0 * 10 >= measure[.max] ? $0 : nil }
       return measure
     }
-    summary.marks = marks.filter { $0.count > 0 }
+    summary.marks = marks.filter { $0.count > 0 || MarkCount.isProperty($0.name) }
+    summary.readyNS = recording.readyAt == .zero ? nil : recording.readyAt.nanoseconds
     if scenario.operationWindow != nil {
-      summary.service = ServiceSlice.over(recording, duration: scenario.duration)
+      summary.service = ServiceSlice.over(recording, duration: recording.readyAt - .zero + scenario.duration)
     }
     summary.notRepeatable = notRepeatable
     summary.approximations = approximations

@@ -42,7 +42,11 @@ struct ServiceAudit {
     return parts.map(Part.init).sorted { ($0.name.count, $0.name) < ($1.name.count, $1.name) }
   }
 
-  private func server(_ operation: Operation) -> String? { clients.field("server", of: operation) }
+  /// nil also for a node that was retired, which owes nothing.
+  private func server(_ operation: Operation) -> String? {
+    let name = clients.field("server", of: operation)
+    return clients.recording.absent.contains { clients.recording.processes[$0.index] == name } ? nil : name
+  }
 
   private func client(_ operation: Operation) -> String {
     clients.recording.processes[clients.recording.history[operation.invocation].process]

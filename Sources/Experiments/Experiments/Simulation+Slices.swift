@@ -6,14 +6,15 @@ extension Simulation where J: ProgramChecker {
   /// The number of events after which a caller gets control again. A single event of real processes can take seconds.
   var eventsBetweenLooks: UInt64 { checker.processes == nil ? Tape.slice : 1 }
 
-  /// Like `run(until:budget:)`, but the caller can stop the simulation from time to time, because it may take hours.
+  /// Like `run(until:budget:)`, but the caller can stop the simulation from time to time, because it may take hours. It does not go
+  /// beyond its end.
   ///
   /// - Returns: nil if `goesOn` returned false.
   mutating func run(until time: Instant, budget: UInt64 = .max, while goesOn: () -> Bool) -> StopReason? {
     var left = budget
     while true {
       let slice = min(eventsBetweenLooks, left)
-      let stop = J.run(&self, until: time, budget: slice)
+      let stop = J.run(&self, until: min(time, end), budget: slice)
       left -= slice
       guard stop == .budget, left > 0 else { return stop }
       guard goesOn() else { return nil }

@@ -31,9 +31,12 @@ struct ExternalTool: Sendable {
 
   /// Runs the program with files in a private temporary folder, and returns all that it has printed.
   ///
+  /// - Returns: also the content of the file `result`, if the program has written one in the folder.
   /// - Parameter arguments: is given the path of the folder.
   /// - Throws: `Run.Interrupted`, after it has ended the program.
-  func run(files: [String: [UInt8]], _ arguments: (String) -> [String]) throws -> (status: Int32?, output: String) {
+  func run(files: [String: [UInt8]], _ arguments: (String) -> [String]) throws -> (
+    status: Int32?, output: String, result: [UInt8]
+  ) {
     let folder = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: folder) }
     do {
@@ -55,6 +58,7 @@ struct ExternalTool: Sendable {
       child.end()
       throw Run.Interrupted()
     }
-    return (child.wait().status, output)
+    let status = child.wait().status
+    return (status, output, Array((try? Data(contentsOf: folder.appendingPathComponent("result"))) ?? Data()))
   }
 }

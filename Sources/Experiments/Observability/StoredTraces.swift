@@ -10,15 +10,20 @@ package struct StoredTraces {
     struct Value: Decodable {
       let stringValue, intValue: String?
       let boolValue: Bool?
+      let doubleValue: Double?
     }
 
     let key: String
-    let value: Value
-    var text: String { value.stringValue ?? value.intValue ?? "\(value.boolValue ?? false)" }
+    /// The spans of servers may lack it, or have a list.
+    let value: Value?
+    var text: String {
+      value?.stringValue ?? value?.intValue ?? value?.boolValue?.description ?? value?.doubleValue?.description
+        ?? "…"
+    }
   }
 
   /// A resource or an event.
-  private struct Described: Decodable { let attributes: [Attribute] }
+  private struct Described: Decodable { let attributes: [Attribute]? }
 
   private struct StoredSpan: Decodable {
     struct Link: Decodable { let traceId: String }
@@ -65,7 +70,7 @@ package struct StoredTraces {
       }
       for each in line.resourceSpans {
         for var span in each.scopeSpans.flatMap(\.spans) {
-          span.process = each.resource.attributes.first { $0.key == "service.instance.id" }?.text
+          span.process = each.resource.attributes?.first { $0.key == "service.instance.id" }?.text
           spans.append(span)
         }
       }
@@ -116,7 +121,7 @@ package struct StoredTraces {
   }
 
   private func notes(of span: StoredSpan) -> String {
-    let exception = span.events?.first?.attributes.map(\.text).joined(separator: ": ")
+    let exception = span.events?.first?.attributes?.map(\.text).joined(separator: ": ")
     let repeated = ["error.type", "rpc.method", "db.operation.name"]
     let attributes = (span.attributes ?? []).filter { !repeated.contains($0.key) }.map { "\($0.key)=\($0.text)" }
     let links = (span.links ?? []).map { "link=\($0.traceId.prefix(8))" }

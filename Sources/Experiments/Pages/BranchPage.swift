@@ -8,9 +8,11 @@ package struct BranchPage {
   private let summary: RunSummary
   private let futures: Int
   private let points: [BranchPoint]
+  private let turn: BranchTurn?
 
   /// - Parameter summary: that of the original run.
-  package init(_ summary: RunSummary, futures: Int, points: [BranchPoint]) {
+  package init(_ summary: RunSummary, futures: Int, points: [BranchPoint], turn: BranchTurn? = nil) {
+    self.turn = turn
     self.summary = summary
     self.futures = futures
     self.points = points
@@ -26,6 +28,13 @@ package struct BranchPage {
         html.note(
           "From each moment on, the run continues with other random choices. The line is the share of futures that fail, the bars its 95 % intervals (Wilson); the lower line counts those that fail as the run itself did."
         )
+      }
+      guard let turn else { return }
+      html.element("section id=\"turn\"") { html in
+        html.element("h2", "What happened then")
+        html.element("p", turn.sentence)
+        html.table(
+          rows: turn.events.map { [.text(HumanFormat.moment($0.at.nanoseconds)), .text($0.host), .text($0.text)] })
       }
     }
   }

@@ -17,6 +17,7 @@ struct RunTables {
 
   func write(into html: inout Markup) {
     expectations(&html)
+    assertions(&html)
     faults(&html)
     incidents(&html)
     measures(&html)
@@ -37,6 +38,13 @@ struct RunTables {
   }
 
   // MARK: Tables
+
+  private func assertions(_ html: inout Markup) {
+    let rows: [[Cell]] = summary.marks.filter { MarkCount.isProperty($0.name) }.map {
+      [.text($0.count > 0 ? "✓ reached" : "? not reached"), .text($0.name)]
+    }
+    if !rows.isEmpty { table(&html, "The programs' own assertions", "assertions", heads: [], rows: rows) }
+  }
 
   private func expectations(_ html: inout Markup) {
     guard !summary.expectations.isEmpty || !summary.violations.isEmpty else { return }

@@ -15,6 +15,8 @@ package struct Ledger: Codable {
       /// The action in words; nil if it was not recorded.
       let what: String?
       let hosts: [String]
+      /// Where and why an action has failed.
+      let failure: String?
     }
 
     let id: UInt32
@@ -39,7 +41,7 @@ package struct Ledger: Codable {
         occurrences: fault.occurrences.map {
           Fault.Occurrence(
             from_ns: $0.from.nanoseconds, until_ns: .some($0.until?.nanoseconds), branch: $0.branch,
-            what: $0.action.map(words), hosts: $0.hosts.map { hosts[$0.index] })
+            what: $0.action.map(words), hosts: $0.hosts.map { hosts[$0.index] }, failure: $0.failure)
         })
     }
   }

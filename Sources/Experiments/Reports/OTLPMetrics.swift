@@ -28,7 +28,34 @@ package enum OTLPMetrics {
         }
       }
     }
+    for (series, times) in source.scraped { write(series, at: times, source, &json) }
     return json.bytes
+  }
+
+  /// A series of a server is a gauge without a unit, so that no back end changes its name.
+  private static func write(
+    _ series: ExportedTelemetry.Series, at times: [Instant], _ source: TelemetrySource, _ json: inout JSONText
+  ) {
+    var labels = JSONText()
+    labels.array { json in for (name, value) in source.labels(of: series) { json.attribute(name, value) } }
+    let samples = series.values.indices.filter { series.values[$0].isFinite }
+    for start in stride(from: 0, to: samples.count, by: TelemetrySource.itemsPerLine) {
+      source.line(of: "Metrics", process: series.process, job: series.job, into: &json) { json in
+        json.object { json in
+          json.member("name", series.name)
+          json.object("gauge") { json in
+            json.array("dataPoints", of: Array(samples[start...].prefix(TelemetrySource.itemsPerLine))) {
+              json, sample in
+              json.member("attributes", labels)
+              json.member("startTimeUnixNano", quoted: source.start.unixNanoseconds)
+              json.member("timeUnixNano", quoted: times[sample].unixNanoseconds)
+              json.key("asDouble")
+              json.value(series.values[sample])
+            }
+          }
+        }
+      }
+    }
   }
 
   private static func write(
@@ -42,7 +69,8 @@ package enum OTLPMetrics {
       case .histogram: series.histograms[0].exponential == nil ? "histogram" : "exponentialHistogram"
       }
     json.object { json in
-      json.member("name", metric.name)
+      // Some back ends add no suffix to a counter, and the others add none that it has already.
+      json.member("name", metric.kind == .counter ? metric.seriesNames[0] : metric.name)
       json.member("description", metric.help)
       if let unit = metric.unit { json.member("unit", unit == .seconds ? "s" : unit == .bytes ? "By" : "1") }
       json.object(form) { json in

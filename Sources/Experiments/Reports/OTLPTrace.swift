@@ -29,7 +29,7 @@ package final class OTLPTrace {
 
   package static func lines(_ source: TelemetrySource) -> [UInt8] {
     let spans = source.recording.traces.spans
-    guard !spans.isEmpty else { return [] }
+    guard !spans.isEmpty else { return ExportedSpans(source).lines }
     let writer = OTLPTrace(source)
     var indices = source.recording.processes.map { _ in [Int]() }
     for (index, span) in spans.enumerated() { indices[span.context.process].append(index) }
@@ -43,7 +43,7 @@ package final class OTLPTrace {
         }
       }
     }
-    return json.bytes
+    return json.bytes + ExportedSpans(source).lines
   }
 
   private func write(_ span: Span, _ json: inout JSONText) {

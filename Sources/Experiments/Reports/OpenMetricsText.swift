@@ -69,8 +69,29 @@ package enum OpenMetricsText {
         }
       }
     }
+    writeScraped(source, &text)
     text.append("# EOF\n")
     return text.bytes
+  }
+
+  /// The families have no type. The text format of Prometheus allows names that those of OpenMetrics would not.
+  private static func writeScraped(_ source: TelemetrySource, _ text: inout TextBytes) {
+    var previous: String?
+    for (series, times) in source.scraped {
+      if exchange(&previous, with: series.name) != series.name {
+        text.append(text: "# TYPE \(series.name) unknown\n")
+      }
+      let prefix = "\(series.name){\(TelemetrySource.text(of: source.labels(of: series)))} "
+      for (value, time) in zip(series.values, times) {
+        text.append(text: prefix + self.text(of: value) + " ")
+        text.append(seconds: time.unixNanoseconds)
+        text.append("\n")
+      }
+    }
+  }
+
+  package static func text(of value: Double) -> String {
+    value.isNaN ? "NaN" : value.isInfinite ? (value > 0 ? "+Inf" : "-Inf") : "\(value)"
   }
 
   private static func header(_ metric: Metric) -> String {

@@ -154,6 +154,12 @@ extension FaultRecord {
     case .disksSpared: HumanFormat.count(count, one: "disk spared", many: "disks spared")
     case .changesLost: HumanFormat.count(count, one: "unsynced change lost", many: "unsynced changes lost")
     case .hostsStopped: HumanFormat.count(count, one: "idle host stopped", many: "idle hosts stopped")
+    case .serversStopped: HumanFormat.count(count, one: "server stopped", many: "servers stopped")
+    case .serversKilled:
+      HumanFormat.count(count, one: "killed at its time limit", many: "killed at their time limit")
+    case .serversStarted: HumanFormat.count(count, one: "server started", many: "servers started")
+    case .nodesRetired: HumanFormat.count(count, one: "node retired", many: "nodes retired")
+    case .actionsFailed: HumanFormat.count(count, one: "action failed", many: "actions failed")
     case .threadsHeld: HumanFormat.count(count, one: "thread held", many: "threads held")
     case .callsFailed: HumanFormat.count(count, one: "system call failed", many: "system calls failed")
     case .readingsFalsified: HumanFormat.count(count, one: "wrong reading", many: "wrong readings")

@@ -14,6 +14,7 @@ package enum SummaryText {
     page.traffic(summary)
     page.latencies(summary)
     page.faults(summary)
+    page.properties(summary.marks)
     page.incidents(summary)
     page.ending(summary)
     return page.terminal.text
@@ -82,6 +83,17 @@ package struct Page {
           [mark, Piece(" "), Piece(padded, tone), Piece("\u{A0} "), detail], hanging: 4 + names + 2)
       }
     }
+  }
+
+  /// One run need not reach all assertions of its programs.
+  mutating func properties(_ marks: [MarkCount]) {
+    let all = marks.filter { MarkCount.isProperty($0.name) }
+    guard !all.isEmpty else { return }
+    let missing = all.filter { $0.count == 0 }.map { "“\($0.name)”" }
+    let rest =
+      missing.isEmpty ? "" : "; not \(missing.prefix(5).joined(separator: ", "))\(missing.count > 5 ? ", …" : "")"
+    terminal.gap()
+    labelled("assertions", [Piece("\(all.count - missing.count) of \(all.count) reached"), Piece(rest, .doubtful)])
   }
 
   mutating func traffic(_ summary: RunSummary) {
@@ -171,6 +183,9 @@ package struct Page {
       cost += " (\(HumanFormat.rate(Double(summary.virtualNS) / Double(summary.wallNS)))×)"
     }
     if let live = summary.live { cost = "\(HumanFormat.duration(summary.virtualNS)) real, \(live)" }
+    if let ready = summary.readyNS {
+      labelled("ready", [Piece("at \(HumanFormat.moment(ready)); the scenario's times count from then")])
+    }
     labelled("time", [Piece("\(cost)\u{A0}· \(HumanFormat.count(summary.events, "event"))")])
     labelled("digest", [Piece(summary.digest, .faint)], copied: true)
     if let artifacts = summary.artifacts { labelled("files", [Piece(artifacts, .accent)], copied: true) }

@@ -43,23 +43,56 @@ package struct TelemetrySource: Sendable {
     )
   }
 
-  /// The labels of a series besides those of its service.
-  func labels(of series: SampledMetrics.Series) -> [(name: String, value: String)] {
-    [("scenario", scenario), ("run", run)]
+  /// The attributes that tell a resource from those of other processes and runs.
+  func identity(of process: Int?) -> Labels {
+    [("service.instance.id", service(process).instance), ("faultline.scenario", scenario), ("faultline.run", run)]
+  }
+
+  package typealias Labels = [(name: String, value: String)]
+
+  /// All labels of a series. Not every back end derives `job` and `instance` from a resource of OTLP.
+  package func labels(of series: SampledMetrics.Series) -> Labels {
+    let (job, instance) = service(series.process)
+    return [("job", job), ("instance", instance), ("scenario", scenario), ("run", run)]
       + (series.labels.map { zip(series.metric.labels, $0).map { ($0, $1) } } ?? [("otel_metric_overflow", "true")])
   }
 
-  /// All labels of a series as Prometheus writes them between braces.
-  package func labelText(of series: SampledMetrics.Series) -> String {
-    let (job, instance) = service(series.process)
-    return ([("job", job), ("instance", instance)] + labels(of: series))
-      .map { "\($0.name)=\"\(OpenMetricsText.escaped($0.value))\"" }.joined(separator: ",")
+  /// The same for a series of a server. Its own labels with these names are renamed, as Prometheus does it.
+  package func labels(of series: ExportedTelemetry.Series) -> Labels {
+    let added: Labels = [
+      ("job", series.job), ("instance", recording.processes[series.process]), ("scenario", scenario), ("run", run),
+    ]
+    return added
+      + stride(from: 0, to: series.labels.count, by: 2).map { place in
+        let name = series.labels[place]
+        return (added.contains { $0.name == name } ? "exported_\(name)" : name, series.labels[place + 1])
+      }
+  }
+
+  /// Labels as Prometheus writes them between braces.
+  package static func text(of labels: Labels) -> String {
+    labels.map { "\($0.name)=\"\(OpenMetricsText.escaped($0.value))\"" }.joined(separator: ",")
+  }
+
+  package func labelText(of series: SampledMetrics.Series) -> String { Self.text(of: labels(of: series)) }
+
+  /// The series of the servers, by name and process. Each has the times of its values.
+  var scraped: [(series: ExportedTelemetry.Series, times: [Instant])] {
+    let exported = recording.exported
+    let own = Set(Metric.allCases.flatMap { $0.seriesNames + [$0.name] })
+    return exported.series.filter { !own.contains($0.name) }.sorted {
+      ($0.name, $0.process) < ($1.name, $1.process)
+    }
+    .map { series in (series, series.scrapes.compactMap { exported.targets[series.process]?.times[Int($0)] }) }
   }
 
   /// Writes one line of OTLP/JSON, which is an export request with one resource and one scope.
   ///
   /// - Parameter signal: `Spans` or `Metrics`.
-  func line(of signal: String, process: Int?, into json: inout JSONText, _ items: (inout JSONText) -> Void) {
+  func line(
+    of signal: String, process: Int?, job: String? = nil, into json: inout JSONText,
+    _ items: (inout JSONText) -> Void
+  ) {
     func only(_ key: String, _ json: inout JSONText, _ members: (inout JSONText) -> Void) {
       json.key(text: key)
       json.array { $0.object(members) }
@@ -68,10 +101,8 @@ package struct TelemetrySource: Sendable {
       only("resource" + signal, &json) { json in
         json.object("resource") { json in
           json.array("attributes") { json in
-            json.attribute("service.name", service(process).name)
-            json.attribute("service.instance.id", service(process).instance)
-            json.attribute("faultline.scenario", scenario)
-            json.attribute("faultline.run", run)
+            json.attribute("service.name", job ?? service(process).name)
+            for (name, value) in identity(of: process) { json.attribute(name, value) }
           }
         }
         only("scope" + signal, &json) { json in

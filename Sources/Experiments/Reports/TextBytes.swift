@@ -62,9 +62,3 @@ package struct TextBytes: Sendable {
     }
   }
 }
-
-extension Instant {
-  /// Nanoseconds since 1970, for programs that need dates. Virtual time begins at 2000-01-01T00:00:00Z. Its ten years
-  /// end in 2010, far below the limit of 63 bits.
-  package var unixNanoseconds: Int64 { 946_684_800_000_000_000 + nanoseconds }
-}

@@ -63,6 +63,18 @@ package struct JUnitXML {
     suites += "  </testsuite>\n"
   }
 
+  /// Adds a failure for each thing that no run has shown, because the cases of the runs themselves may all have passed.
+  package mutating func suite(doubts: [String]) {
+    guard !doubts.isEmpty else { return }
+    let counts = "tests=\"\(doubts.count)\" failures=\"\(doubts.count)\" errors=\"0\" skipped=\"0\""
+    suites += "  <testsuite name=\"all runs\" \(counts) time=\"0.000\">\n"
+    for doubt in doubts.map(Self.escaped) {
+      suites += "    <testcase classname=\"all runs\" name=\"\(doubt)\" time=\"0.000\">"
+      suites += "<failure type=\"inconclusive\" message=\"\(doubt)\"/></testcase>\n"
+    }
+    suites += "  </testsuite>\n"
+  }
+
   package var text: String {
     "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"faultline\">\n\(suites)</testsuites>\n"
   }

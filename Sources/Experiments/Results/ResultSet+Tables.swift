@@ -6,6 +6,7 @@ extension ResultSet {
   ///
   /// - Parameter attachment: returns the link for a failed seed, or nil if there is nothing to link to.
   package func junit(
+    doubts: [String] = [],
     attachment: (_ scenario: String, _ seed: Int64, _ digest: String) -> String? = { _, _, _ in nil }
   ) throws(ResultError) -> String {
     var xml = JUnitXML()
@@ -30,6 +31,7 @@ extension ResultSet {
         }
       }
     }
+    xml.suite(doubts: doubts)
     return xml.text
   }
 }

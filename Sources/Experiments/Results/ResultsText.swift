@@ -52,15 +52,8 @@ extension Page {
 
   /// Lists random faults that never had an effect, and expected rare events that never occurred.
   mutating func doubts(_ summary: SweepSummary) {
-    if !summary.idleFaults.isEmpty || !summary.missedMarks.isEmpty { terminal.gap() }
-    for (scenario, fault) in summary.idleFaults {
-      let text = "\(scenario): “\(fault.name)” had no effect in any of \(fault.runs) runs."
-      terminal.line([Piece("? ", .doubtful), Piece(text)], hanging: 4)
-    }
-    for (scenario, mark) in summary.missedMarks {
-      let text = "\(scenario): never met in \(HumanFormat.count(UInt64(mark.runs), "run")): \(mark.name)"
-      terminal.line([Piece("? ", .doubtful), Piece(text)], hanging: 4)
-    }
+    if !summary.doubts.isEmpty { terminal.gap() }
+    for doubt in summary.doubts { terminal.line([Piece("? ", .doubtful), Piece(doubt)], hanging: 4) }
   }
 
   mutating func failureGroups(_ summary: SweepSummary, listed: Int) {

@@ -41,12 +41,7 @@ package struct SweepPage {
           "\(HumanFormat.count(UInt64(summary.asked - summary.runs))) of the \(HumanFormat.count(UInt64(summary.asked), "seed")) asked for have not run."
         )
       }
-      for (scenario, fault) in summary.idleFaults {
-        html.element("p", "\(scenario): “\(fault.name)” had no effect in any of \(fault.runs) runs.")
-      }
-      for (scenario, mark) in summary.missedMarks {
-        html.element("p", "\(scenario): \(mark.name) was not met in \(mark.runs) runs.")
-      }
+      for doubt in summary.doubts { html.element("p", doubt) }
     }
   }
 

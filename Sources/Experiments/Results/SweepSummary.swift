@@ -122,7 +122,13 @@ package struct SweepSummary: Hashable, Sendable {
   /// event never occurred, the result is inconclusive at best.
   package var worst: Verdict? {
     let found = verdicts.filter { $0.value > 0 }.keys.min()
-    return found == .pass && !(idleFaults.isEmpty && missedMarks.isEmpty) ? .inconclusive : found
+    return found == .pass && !doubts.isEmpty ? .inconclusive : found
+  }
+
+  /// What no run has shown, in one sentence each.
+  package var doubts: [String] {
+    idleFaults.map { "\($0): “\($1.name)” had no effect in any of \($1.runs) runs." }
+      + missedMarks.map { "\($0): never met in \(HumanFormat.count(UInt64($1.runs), "run")): \($1.name)" }
   }
 
   /// The verdict on the whole sweep. As long as runs are missing, it is inconclusive at best.
@@ -163,11 +169,13 @@ package struct SweepSummary: Hashable, Sendable {
     }
   }
 
-  /// The expected rare events that never occurred, if there were at least 1,000 runs. Expected events are recorded even
-  /// if their count is zero.
+  /// The expected rare events that never occurred, if there were at least 1,000 runs, and the assertions that were never
+  /// reached. Both are recorded even if their count is zero.
   package var missedMarks: [(scenario: String, mark: Mark)] {
     points.flatMap { point in
-      point.marks.filter { $0.seen == 0 && $0.runs >= 1_000 }.map { (point.scenario, $0) }
+      point.marks.filter { $0.seen == 0 && ($0.runs >= 1_000 || MarkCount.isProperty($0.name)) }.map {
+        (point.scenario, $0)
+      }
     }
   }
 }

@@ -10,7 +10,7 @@ struct FaultTerms {
   var choiceKey: PlannedFault.ChoiceKey?
   var at = Instant.zero
   var place: FaultPlace?
-  var length: Nanoseconds?
+  var length: Distribution?
   var every = Distribution.constant(.zero)
   var between = Nanoseconds.zero..<Nanoseconds.zero
   var swarms = false
@@ -36,7 +36,9 @@ struct FaultTerms {
         "When the fault begins, counted from the start of the run. With `when`, the fault waits for its place from then on."
       ).written { $0.place == nil || $0.at > .zero }
       Key("when", \.place, place.format, place.explanation)
-      Key("for", \.length, .positiveDuration, "How long the fault lasts. By default it lasts until heal_at.")
+      Key(
+        "for", \.length, .length,
+        "How long the fault lasts, or its distribution. By default it lasts until heal_at.")
     }
   }
 
@@ -57,7 +59,8 @@ struct FaultTerms {
   }
 
   static let branch = Section("An action and how long it lasts.", Self()) {
-    Key("for", \.length, .positiveDuration, "How long it lasts. Not for instant actions such as restart.")
+    Key(
+      "for", \.length, .length, "How long it lasts, or its distribution. Not for instant actions such as restart.")
     Key(
       "weight", \.weight, .integer(1...1_000_000), "The relative probability of this action. The default is 1.")
   }
@@ -85,6 +88,12 @@ extension Format<String> {
       return name
     },
     write: Spelling.quoted, schema: ["type": "string", "minLength": 1, "maxLength": 200])
+}
+
+extension Format<Distribution> {
+  fileprivate static let length = distribution.checked { length, field throws(ScenarioError) in
+    if length.limit == .zero { throw field.mismatch(expected: "a duration above 0") }
+  }
 }
 
 extension Format<Range<Nanoseconds>> {

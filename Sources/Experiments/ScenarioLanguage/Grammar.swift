@@ -26,6 +26,8 @@ enum Grammar {
   }
   /// Words that select hosts. Nodes must not have these names.
   static let selectorWords = roleWords + Selector.words.map(\.key)
+  /// The same for roles. The others are the names of clients, and those of lists in placeholders.
+  static let reservedRoles = selectorWords + ["c", "nodes", "peers"]
   /// Words that select a zone or a rack. Zones and racks must not have these names.
   static let domainWords = ["random", "leader"]
 }

@@ -125,7 +125,11 @@ extension Scenario.Cluster {
     Key(
       "nodes", ScenarioSchema.nodes,
       "The number of nodes, up to 10,000, or a list with a name or a map for each node."
-    ).required
+    ).otherwise("required without `roles`")
+    Key(
+      "roles", ScenarioSchema.roles,
+      "Groups of real nodes with settings of their own: `{db: {count: 3, server: {…}}, proxy: {server: {…}}}`."
+    ).page("clusters.md#roles")
     program
     Scenario.programs.filter { !$0.replacesName }.map { $0.key(someNodes) }
     Key(

@@ -24,8 +24,19 @@ extension ScenarioReader {
     _ field: Field, _ programs: [any ProgramSettings.Type]
   ) throws(ScenarioError) -> (value: Scenario.Cluster, disks: [NodeDisk]) {
     let fields = try FieldReader(field.value, name: field.name, keys: Scenario.Cluster.keys.names)
-    let nodes = try nodes(fields.required("nodes"), of: ownProgram(fields, programs) ?? programs[0])
+    if let roles = fields.optional("roles"), fields.optional("nodes") != nil {
+      throw roles.keyError("the roles name the nodes; expected no 'nodes' beside them")
+    }
+    let nodes: Nodes
+    if let roles = fields.optional("roles") {
+      nodes = try self.nodes(ofRoles: roles)
+    } else {
+      nodes = try self.nodes(fields.required("nodes"), of: ownProgram(fields, programs) ?? programs[0])
+    }
     var program = try program(fields, nodes: nodes.names, programs)
+    if let roles = fields.optional("roles"), !program.kind.usesRealProcesses {
+      throw roles.foreign(to: program.name)
+    }
     for (node, field) in nodes.program {
       guard field.name.hasSuffix(program.kind.section), var settings = program.varied else {
         throw field.foreign(to: program.name)
@@ -78,6 +89,28 @@ extension ScenarioReader {
     default:
       throw field.mismatch(expected: expected)
     }
+  }
+
+  private static func nodes(ofRoles field: Field) throws(ScenarioError) -> Nodes {
+    guard let roles = field.entries, !roles.isEmpty else {
+      throw field.mismatch(expected: "a map of names and roles, such as {db: {count: 3, server: {command: etcd}}}")
+    }
+    var nodes = Nodes()
+    for (name, role) in roles {
+      guard isName(name, limit: 28), Hosts.role(of: name) == name, !Grammar.reservedRoles.contains(name) else {
+        throw role.keyError(
+          "expected a name of a to z, 0 to 9 and '-' that does not end with a digit, and is not "
+            + alternatives(Grammar.reservedRoles))
+      }
+      let sections = Grammar.node.dropFirst(2)
+      let fields = try FieldReader(role.value, name: role.name, keys: ["count"] + sections)
+      let count = try fields.optional("count")?.integer(in: 1...250)
+      for node in count.map({ (1...$0).map { "\(name)\($0)" } }) ?? [name] {
+        nodes.program += sections.compactMap(fields.optional).map { (NodeID(UInt32(nodes.names.count)), $0) }
+        nodes.names.append(node)
+      }
+    }
+    return nodes
   }
 
   private static func nodeName(_ field: Field) throws(ScenarioError) -> String {

@@ -57,6 +57,7 @@ extension ScenarioReader {
     let name = terms.name ?? context.hosts.name(schedule, at: terms.place)
     var fault = PlannedFault(id: terms.id ?? UInt32(position), name: name, schedule: schedule, place: terms.place)
     fault.choiceKey = terms.choiceKey
+    if let length = terms.length, length != .constant(length.limit) { fault.length = length }
     return fault
   }
 
@@ -101,13 +102,13 @@ extension ScenarioReader {
           "a moment before heal_at, \(Units.text(span.healAt - .zero)), because a fault without 'for' lasts until then"
       )
     }
-    let until = terms.length.map { terms.at + $0 } ?? span.healAt
+    let until = terms.length.map { terms.at + $0.limit } ?? span.healAt
     if let lasting = fields.optional("for"), until > end {
       throw lasting.error(
         "the fault would end at \(Spelling.moment(until)); "
           + "expected its end within the duration of \(Units.text(span.duration))")
     }
-    try action.fault.check(lasting: until - terms.at, field, context)
+    try action.fault.check(lasting: terms.length?.minimum ?? until - terms.at, field, context)
     return .once(at: terms.at, until: until, action)
   }
 
@@ -129,7 +130,9 @@ extension ScenarioReader {
     }
     let actions = try fields.required("one_of")
     var branches: [PlannedFault.Branch] = []
-    for element in try actions.list("a list of actions") { branches.append(try branch(element, context)) }
+    // The time limit of an operator's action, if it names none.
+    let limit = min(.seconds(30), context.span.duration - terms.between.upperBound)
+    for element in try actions.list("a list of actions") { branches.append(try branch(element, limit, context)) }
     guard !branches.isEmpty else { throw actions.error("found an empty list; expected at least one action") }
     let (from, to) = (terms.between.lowerBound, terms.between.upperBound)
     let end = branches.reduce(to) { max($0, to + $1.duration) }
@@ -144,7 +147,8 @@ extension ScenarioReader {
         oneAtATime: terms.oneAtATime))
   }
 
-  private static func branch(_ element: Field, _ context: FaultContext) throws(ScenarioError) -> PlannedFault.Branch
+  private static func branch(_ element: Field, _ limit: Nanoseconds, _ context: FaultContext) throws(ScenarioError)
+    -> PlannedFault.Branch
   {
     let keys = FaultTerms.branch.names + Grammar.actions + Grammar.modes.map(\.mode)
     let fields = try FieldReader(element.value, name: element.name, keys: keys)
@@ -152,9 +156,11 @@ extension ScenarioReader {
     if try isInstant(action, fields) {
       return PlannedFault.Branch(action: action, duration: .zero, weight: terms.weight)
     }
-    let duration = try fields.required("for").positiveDuration()
-    try action.fault.check(lasting: duration, field, context)
-    return PlannedFault.Branch(action: action, duration: duration, weight: terms.weight)
+    if (action.fault as? any Action)?.lasts != false || limit <= .zero { _ = try fields.required("for") }
+    var branch = PlannedFault.Branch(action: action, duration: limit, weight: terms.weight)
+    branch.length = terms.length ?? branch.length
+    try action.fault.check(lasting: branch.length.minimum, field, context)
+    return branch
   }
 
   // MARK: Actions

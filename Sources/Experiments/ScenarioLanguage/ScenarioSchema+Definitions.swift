@@ -46,6 +46,9 @@ extension ScenarioSchema {
         "anyOf": [
           ["enum": .words(Grammar.selectorWords)], reference("hosts"), domain(.zone), domain(.rack),
           map("Random live nodes.", required: ["random"], [("random", integer(1...10_000, "How many nodes."))]),
+          map(
+            "Nodes of a role.", required: ["role"],
+            [("role", ["type": "string"]), ("select", reference("selector"))]),
         ],
       ],
       "timedFault": fault(FaultTerms.once()), "repeatingFault": FaultTerms.repeating.schema,

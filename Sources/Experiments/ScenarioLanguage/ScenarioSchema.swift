@@ -47,6 +47,16 @@ extension ScenarioSchema {
     ]
   }
 
+  static var roles: SchemaValue {
+    let count = (
+      "count", integer(1...250, "The number of nodes. Without it, there is one that has the role's name.")
+    )
+    return [
+      "type": "object", "minProperties": 1,
+      "additionalProperties": map("A role.", [count] + Scenario.variedPrograms.map { $0.nodeProperty }),
+    ]
+  }
+
   static var variants: SchemaValue {
     let properties = Scenario.variedPrograms.map { $0.variantProperty }
     return [

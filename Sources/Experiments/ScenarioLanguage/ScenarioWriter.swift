@@ -63,7 +63,12 @@ private struct Lines {
 
   mutating func cluster(_ cluster: Scenario.Cluster) {
     open("cluster")
-    add("nodes", Spelling.nodes(cluster), level: 1)
+    if let roles = Spelling.roles(cluster) {
+      open("roles", level: 1)
+      for (name, role) in roles { add(name, role, level: 2) }
+    } else {
+      add("nodes", Spelling.nodes(cluster), level: 1)
+    }
     if !cluster.program.kind.replacesName { add("program", cluster.program.name, level: 1) }
     let (key, settings) = cluster.program.settings.written(cluster.nodes)
     if !settings.isEmpty { open(key, level: 1) }
@@ -126,7 +131,7 @@ private struct Lines {
       var terms = FaultTerms(id: fault.id, name: fault.name, choiceKey: fault.choiceKey, place: fault.place)
       switch fault.schedule {
       case .once(let at, let until, let action):
-        (terms.at, terms.length) = (at, until > at ? until - at : nil)
+        (terms.at, terms.length) = (at, fault.length ?? (until > at ? .constant(until - at) : nil))
         let action = action.fault.written(context)
         guard isBrief else {
           item(once.write(terms) + action)
@@ -145,7 +150,7 @@ private struct Lines {
         item(FaultTerms.repeating.write(terms))
         open("one_of", level: 2)
         for branch in nemesis.branches {
-          let terms = FaultTerms(length: branch.duration > .zero ? branch.duration : nil, weight: branch.weight)
+          let terms = FaultTerms(length: branch.duration > .zero ? branch.length : nil, weight: branch.weight)
           item(Spelling.map(branch.action.fault.written(context) + FaultTerms.branch.write(terms)), level: 3)
         }
       }

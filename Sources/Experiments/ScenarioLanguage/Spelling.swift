@@ -25,6 +25,28 @@ extension Spelling {
     return pairs + [(NamedChoice.Words.word(choice.purpose), value)]
   }
 
+  /// The roles of a cluster; nil unless they say all about its nodes, and are shorter than the list of nodes.
+  static func roles(_ cluster: Scenario.Cluster) -> Pairs? {
+    guard let program = cluster.program.processes else { return nil }
+    let own = cluster.nodes.indices.map { map(program.written(ofNode: NodeID(UInt32($0)))) }
+    let roles = Hosts.roles(of: cluster.nodes).map { role in
+      (name: role, nodes: cluster.nodes.indices.filter { Hosts.role(of: cluster.nodes[$0]) == role })
+    }
+    let names = roles.flatMap { role in
+      cluster.nodes[role.nodes[0]] == role.name ? [role.name] : role.nodes.indices.map { "\(role.name)\($0 + 1)" }
+    }
+    guard names == cluster.nodes,
+      roles.allSatisfy({ role in role.nodes.allSatisfy { own[$0] == own[role.nodes[0]] } }),
+      roles.allSatisfy({ ScenarioReader.isName($0.name, limit: 28) && !Grammar.reservedRoles.contains($0.name) }),
+      roles.contains(where: { $0.nodes.count > 1 && own[$0.nodes[0]] != "{}" })
+    else { return nil }
+    return roles.map { role in
+      let count = cluster.nodes[role.nodes[0]] == role.name ? [] : [("count", "\(role.nodes.count)")]
+      let settings = own[role.nodes[0]] == "{}" ? [] : [(cluster.program.kind.section, own[role.nodes[0]])]
+      return (word(role.name), map(count + settings))
+    }
+  }
+
   static func nodes(_ cluster: Scenario.Cluster) -> String {
     let program = cluster.program
     let own = cluster.nodes.indices.map { program.varied?.written(ofNode: NodeID(UInt32($0))) ?? [] }

@@ -138,7 +138,7 @@ extension Scenario {
     }
     guard !made.isEmpty else { return self }
     workload.only = made.indices.map { UInt64($0) }
-    var last = workload.start
+    var last = workload.start + (run.recording.readyAt - .zero)
     var fixed = choices.filter { $0.subject != .operation }
     for (number, event) in made.enumerated() {
       let client = choices.first {

@@ -83,12 +83,14 @@ extension RunResult {
 
   /// Each occurrence of a fault in the run as a separate fault, ordered by time.
   fileprivate var injections: [PlannedFault] {
-    let end = Instant.zero + scenario.duration
+    let (end, delay) = (recording.readyAt + scenario.duration, recording.readyAt - Instant.zero)
     let injections = recording.faults.flatMap { fault in
       fault.occurrences.compactMap { occurrence -> PlannedFault? in
         guard let action = occurrence.action else { return nil }
-        let until = action.isInstant ? occurrence.from : min(occurrence.until ?? occurrence.due ?? end, end)
-        let at = occurrence.trigger?.since ?? occurrence.from
+        // The duration of an operator's action is its time limit, and not the time that it has taken.
+        let last = action.fault is any Action ? occurrence.due : occurrence.until ?? occurrence.due
+        let until = action.isInstant ? occurrence.from : min(last ?? end, end)
+        let at = (occurrence.trigger?.since ?? occurrence.from) - delay
         let schedule = PlannedFault.Schedule.once(at: at, until: at + (until - occurrence.from), action)
         var injection = PlannedFault(id: 0, name: "", schedule: schedule, place: occurrence.trigger?.place)
         // These faults make random choices besides their hosts, which must stay the same.

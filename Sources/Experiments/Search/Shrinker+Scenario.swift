@@ -30,9 +30,9 @@ extension Shrinker {
   mutating func cutTail() {
     guard !isMeasured else { return }
     let duration = best.scenario.duration
-    let seen = best.failedAt?.nanoseconds
+    let seen = best.failedAt.map { max(.zero, $0 - best.recording.readyAt) }
     // If the time of the failure is not known, fractions of the duration are tried.
-    let ends = seen.map { [Nanoseconds($0) + .milliseconds(1)] } ?? [duration / 4, duration / 2, duration / 4 * 3]
+    let ends = seen.map { [$0 + .milliseconds(1)] } ?? [duration / 4, duration / 2, duration / 4 * 3]
     for end in ends where end < duration && end.count > 0 {
       let cut = best.scenario.cut(to: end)
       // Clients that would start after the new end may not be needed.

@@ -29,11 +29,17 @@ struct BranchCommand: ParsableCommand {
     ))
   var at: [VirtualTime] = []
 
-  @Option(help: "Number of evenly spaced moments, from the beginning to the failure or the end.")
-  var moments = 16
+  @Option(
+    help:
+      "Number of evenly spaced moments, from the beginning to the failure or the end. The default is 16, or 8 for real programs."
+  )
+  var moments: Int?
 
-  @Option(help: ArgumentHelp("Seeds of the random choices after the moment.", valueName: "A..B"))
-  var seeds = SeedRange(argument: "1..100")!
+  @Option(
+    help: ArgumentHelp(
+      "Seeds of the random choices after the moment. The default is 1..100, or 1..10 for real programs, which repeat the run for each.",
+      valueName: "A..B"))
+  var seeds: SeedRange?
 
   @Option(help: "Run this seed instead of the scenario's own.")
   var seed: UInt64?
@@ -48,32 +54,32 @@ struct BranchCommand: ParsableCommand {
   var report: String?
 
   func validate() throws {
-    guard (2...1000).contains(moments) else {
-      throw ValidationError("--moments is a number from 2 to 1000; found \(moments)")
-    }
+    guard let moments, !(2...1000).contains(moments) else { return }
+    throw ValidationError("--moments is a number from 2 to 1000; found \(moments)")
   }
 
   func run() throws {
     let run = try Run(at: path, seed: seed)
-    guard !run.scenario.cluster.program.startsProcesses else {
-      let which =
-        run.scenario.cluster.program.kind.usesRealProcesses
-        ? "nodes are real processes" : "policy is a real process"
-      throw CommandError(.badInput, "\(path): the \(which), which cannot be copied in the middle of a run")
+    guard run.scenario.cluster.program.processes?.isRealTime != true else {
+      throw CommandError(
+        .badInput, "\(path): the processes run in real time, and so cannot be repeated up to a moment")
     }
-    try refuseMoments(after: .zero + run.scenario.duration)
+    let isReal = run.scenario.cluster.program.startsProcesses
+    let seeds = seeds?.seeds ?? 1...(isReal ? 10 : 100)
+    // The cluster of real programs may need time to become ready first.
+    if !isReal { try refuseMoments(after: .zero + run.scenario.duration) }
     Interruption.listen()
     FreedMemory.keepForNextRun()
     let own = try run.perform(progress: { _ in !Interruption.isRequested })
     try refuseMoments(after: own.end)
-    let (summary, futures) = (own.summary(), seeds.seeds.count)
+    let (summary, futures) = (own.summary(), seeds.count)
     if format == .text {
       let heading = BranchText.heading(futures: futures, isFailure: own.fingerprint != nil)
       try Terminal.print("\(summary.headline)\n\n\(heading)")
     }
     var points: [BranchPoint] = []
     try run.branch(
-      at: moments(of: own), seeds: seeds.seeds, like: own.fingerprint, jobs: jobs.count,
+      at: moments(moments ?? (isReal ? 8 : 16), of: own), seeds: seeds, like: own.fingerprint, jobs: jobs.count,
       goesOn: { !Interruption.isRequested },
       tell: { point in
         points.append(point)
@@ -84,7 +90,10 @@ struct BranchCommand: ParsableCommand {
         }
       })
     if Interruption.isRequested { throw ExitCode.interrupted }
-    if let report { try OutputFile.write(BranchPage(summary, futures: futures, points: points).bytes, to: report) }
+    let turn = own.fingerprint == nil ? nil : BranchTurn(points, until: own.failedAt ?? own.end, own.recording)
+    if format == .text, let turn { try Terminal.print(BranchText.text(turn)) }
+    guard let report else { return }
+    try OutputFile.write(BranchPage(summary, futures: futures, points: points, turn: turn).bytes, to: report)
   }
 
   private func refuseMoments(after end: Instant) throws {
@@ -95,7 +104,7 @@ struct BranchCommand: ParsableCommand {
         + HumanFormat.moment(end.nanoseconds))
   }
 
-  private func moments(of own: RunResult) -> [Instant] {
+  private func moments(_ moments: Int, of own: RunResult) -> [Instant] {
     guard at.isEmpty else { return at.map { .zero + $0.time }.sorted() }
     let end = own.explanation?.culprit.end.map { Instant(nanoseconds: $0) } ?? own.end
     return (0..<moments).map { Instant(nanoseconds: end.nanoseconds / Int64(moments) * Int64($0)) }

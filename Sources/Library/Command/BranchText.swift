@@ -22,6 +22,10 @@ package enum BranchText {
       + "  \(HumanFormat.percent(share.value * 100))  (\(share.percentRange))  \(point.failures) of \(point.runs)\n"
   }
 
+  package static func text(_ turn: BranchTurn) -> String {
+    "\n\(turn.sentence) More moments with --at narrow that down, and --report lists what happened then.\n"
+  }
+
   package static func json(_ point: BranchPoint) -> [UInt8] {
     JSONText.document { json in
       json.member("at_ns", point.at.nanoseconds)

@@ -1,6 +1,7 @@
 import ArgumentParser
 import FaultlineExperiments
 import FaultlineObservability
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 import FaultlineResults
@@ -23,6 +24,8 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   enum Compression: String, ExpressibleByArgument, CaseIterable { case gzip, none }
 
+  enum Encoding: String, ExpressibleByArgument, CaseIterable { case json, protobuf }
+
   @Argument(
     help: "The folders of runs for --otlp, or the folder of a sweep or a run for --csv.", completion: .directory)
   var folders: [String]
@@ -41,6 +44,9 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   @Option(help: ArgumentHelp("Add a header to each request; may be repeated.", valueName: "name=value"))
   var header: [String] = []
+
+  @Option(help: "The encoding of requests. VictoriaMetrics takes only protobuf.")
+  var encoding = Encoding.json
 
   @Option(help: "The compression of requests.")
   var compression = Compression.gzip
@@ -94,6 +100,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
     (exporter.compresses, exporter.timeout, exporter.retriesFor) = (
       compression == .gzip, timeout.nanoseconds, retryFor.nanoseconds
     )
+    exporter.usesProtobuf = encoding == .protobuf
     // All files are read first, so that nothing is sent if one is damaged.
     let signals = only.map { [$0] } ?? OTLPFile.Signal.allCases
     let files = try signals.flatMap { signal in try folders.map { try OTLPFile(signal, of: $0) } }
@@ -116,7 +123,19 @@ package struct ExportCommand: ParsableCommand, Sendable {
     )
     let start = Date(timeIntervalSince1970: Double(from) / 1e3).formatted(.iso8601)
     try Terminal.print(
-      "Virtual time begins at \(start). In Grafana, open /d/faultline-overview?from=\(from)&to=\(until)\n")
+      "Virtual time begins at \(start). In Grafana, open /d/faultline-overview?from=\(from)&to=\(until)\(variables)\n"
+    )
+  }
+
+  /// Selects the first run on a dashboard, with a window of rates that has several samples. Empty if its files do not say.
+  private var variables: String {
+    guard let summary = try? RunSummary(json: RunFolder.file("summary.json", of: folders[0]).bytes),
+      let scenario = try? RunFolder(path: folders[0]).scenario
+    else { return "" }
+    let interval = scenario.telemetry.interval ?? scenario.usualSamplingInterval
+    let window = max(1, Int((3 * interval.seconds).rounded(.up)))
+    return
+      "&var-scenario=\(summary.scenario)&var-run=\(summary.seed)-\(summary.digest.prefix(8))&var-window=\(window)s"
   }
 
   /// Sends the files of one signal, and returns whether all of it was accepted.

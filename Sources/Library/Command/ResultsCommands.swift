@@ -44,7 +44,7 @@ struct ResultsOutput: ParsableArguments {
       try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
     }
     if let junit {
-      let report = try results.junit { scenario, seed, digest in
+      let report = try results.junit(doubts: summary.doubts) { scenario, seed, digest in
         failures.folder(scenario: scenario, seed: seed, digest: digest).map(DrawnRun.attachment(in:))
       }
       try OutputFile.write(report.utf8, to: junit)

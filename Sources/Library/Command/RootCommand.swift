@@ -24,7 +24,8 @@ struct RootCommand: AsyncParsableCommand {
       CommandGroup(
         name: "Investigation",
         subcommands: [
-          ReplayCommand.self, InspectCommand.self, BranchCommand.self, PairCommand.self, ScoreCommand.self,
+          ReplayCommand.self, InspectCommand.self, ShellCommand.self, DumpCommand.self, PacketsCommand.self,
+          BranchCommand.self, PairCommand.self, ScoreCommand.self,
           ResultsCommand.self,
           CompareCommand.self, MergeCommand.self, CoverageCommand.self,
         ]),

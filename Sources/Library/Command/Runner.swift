@@ -165,7 +165,7 @@ struct Runner {
 
   private func finish(_ summaries: [RunSummary]) throws {
     let (style, width) = page
-    let doubts = idleFaults(in: summaries) + missedMarks(in: summaries)
+    let doubts = idleFaults(in: summaries) + missedMarks(in: summaries) + missedProperties(in: summaries)
     let text =
       command.quiet
       ? SummaryText.failuresText(summaries, doubts: doubts, style: style, width: width)
@@ -174,7 +174,7 @@ struct Runner {
         : SummaryText.sweepText(summaries, doubts: doubts, style: style, width: width)
     if command.quiet || summaries.count > 1 { tellWhatMayNotRepeat(summaries) }
     try say(text)
-    if let junit = command.junit { try report(summaries, to: junit) }
+    if let junit = command.junit { try report(summaries, doubts: doubts, to: junit) }
     let worst = min(summaries.map(\.verdict).min() ?? .pass, doubts.isEmpty ? .pass : .inconclusive)
     if worst != .pass { throw ExitCode(worst.exitCode) }
   }
@@ -187,7 +187,7 @@ struct Runner {
     }
   }
 
-  private func report(_ summaries: [RunSummary], to path: String) throws {
+  private func report(_ summaries: [RunSummary], doubts: [String] = [], to path: String) throws {
     var xml = JUnitXML()
     for own in byFile(summaries) {
       xml.suite(
@@ -198,6 +198,7 @@ struct Runner {
             summary, attachment: isFailure ? summary.artifacts.map(DrawnRun.attachment(in:)) : nil)
         })
     }
+    xml.suite(doubts: doubts)
     try OutputFile.write(xml.text.utf8, to: path)
   }
 
@@ -216,6 +217,15 @@ struct Runner {
       runs[0].faults.enumerated().filter { position, fault in
         !fault.timed && !runs.contains { $0.faults[position].hadEffect }
       }.map { "\(runs[0].scenario): “\($0.element.name)” had no effect in any of \(runs.count) runs" }
+    }
+  }
+
+  /// The assertions of real programs that no run of several has reached.
+  private func missedProperties(in summaries: [RunSummary]) -> [String] {
+    byFile(summaries).filter { $0.count > 1 }.flatMap { runs in
+      runs.flatMap(\.marks).grouped(by: \.name).filter { $0.elements.allSatisfy { $0.count == 0 } }.map {
+        "\(runs[0].scenario): never met in \(runs.count) runs: \($0.key)"
+      }
     }
   }
 

@@ -47,7 +47,9 @@ struct SweepWorkerCommand: ParsableCommand {
     var summary = result.summary(wall: start.elapsed)
     // Expected events are included even if they did not occur.
     let awaited = scenario.awaitedMarks.map(\.name)
-    summary.marks = result.marks.filter { $0.count > 0 || awaited.contains($0.name) }
+    summary.marks = result.marks.filter {
+      $0.count > 0 || awaited.contains($0.name) || MarkCount.isProperty($0.name)
+    }
     let row = RunRow(summary, fingerprint: fingerprint(result, summary), cpuNS: Self.cpu() - cpu)
     return Array(try JSONEncoder().encode(row)) + [UInt8(ascii: "\n")]
   }

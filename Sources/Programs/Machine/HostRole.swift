@@ -1,10 +1,14 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
+import FaultlineWorld
 
 /// What runs on a host in one incarnation. A role that throws a `ProcessFailure` or `AllowedExit` ends the incarnation.
 protocol HostRole: AnyObject {
   var status: Status { get }
+  /// The settings with which commands run beside it; nil for the default ones.
+  var program: ServerSettings.Program? { get }
+  func service(on host: MachineHost) -> Service
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)]
   /// When `advance` has to be called, on the host's monotonic clock.
   var deadline: Instant { get }
@@ -17,6 +21,8 @@ protocol HostRole: AnyObject {
 extension HostRole {
   var status: Status { Status(tags: 0, epoch: 0) }
   var deadline: Instant { .never }
+  var program: ServerSettings.Program? { nil }
+  func service(on host: MachineHost) -> Service { .ready }
 
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
     let peers = host.network.stack.connections.map { "\($0.local.port) ↔ \(host.cluster.name(of: $0.remote))" }
@@ -31,6 +37,34 @@ extension HostRole {
   }
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {}
   func advance(on host: MachineHost) {}
+}
+
+final class IdleRole: HostRole {
+  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) {
+    host.effects.append(.reply(request, .failed("the client does not run")))
+  }
+}
+
+/// Something that runs on a host beside its role, such as the command of an action.
+protocol HostTask: AnyObject {
+  var deadline: Instant { get }
+  /// It is called as that of a role is. Returns whether the task goes on.
+  func advance(on host: MachineHost) throws -> Bool
+  /// The incarnation of the host ends.
+  func end(on host: MachineHost)
+}
+
+extension HostTask {
+  func end(on host: MachineHost) {}
+}
+
+/// What the programs of a host have said about themselves in a step.
+struct Statements {
+  var assertions: [ProgramAssertion] = []
+  var scrapes: [Scrape] = []
+  var spans: [Value] = []
+  /// Why something could not be understood, in words that follow the name of the host.
+  var complaints: [String] = []
 }
 
 /// A program has exited, and was allowed to.

@@ -14,6 +14,8 @@ package struct MachineChecker: ProgramChecker {
   private var maelstrom: MaelstromObserver?
   /// The names of the servers whose setup command is running, by process.
   private var settingUp: [Int: String] = [:]
+  private var ledger = StatementLedger()
+  private var readyAt: Instant?
   /// Any host, for what all of them share.
   private var host: MachineHost?
   package var processes: ProcessReport? { report }
@@ -28,8 +30,11 @@ package struct MachineChecker: ProgramChecker {
   ) {
     let host = program.host
     self.host = host
+    if readyAt == nil, host.life.isReady { readyAt = now }
+    ledger.take(exchange(&host.statements, with: Statements()), of: host, at: now, &report)
+    if host.capturesPackets { capture(effects, at: now) }
     for var point in exchange(&host.observer.crashPoints, with: []) {
-      point.at = now
+      point.at = .zero + (now - (readyAt ?? now))
       report.crashPoints.append(point)
     }
     if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
@@ -50,7 +55,16 @@ package struct MachineChecker: ProgramChecker {
       case .limit(let limit): report.meet(limit: limit, at: now, detail)
       }
     }
+    if let failure = host.life.failure { report.giveUp(failure) }
     maelstrom?.observe(input, effects, host, at: now, &report)
+  }
+
+  private mutating func capture(_ effects: borrowing Effects<Watched>, at now: Instant) {
+    if report.capture.isEmpty { report.capture = PacketCapture.header }
+    effects.items.lendEach { effect in
+      guard case .send(.packet(let message), _, _, _) = effect else { return }
+      report.capture += PacketCapture.records(of: message.packet, at: now)
+    }
   }
 
   package mutating func observeCrash(process: Int, at now: Instant) {
@@ -62,7 +76,8 @@ package struct MachineChecker: ProgramChecker {
 
   package mutating func finish(at end: Instant) {
     if let host { report.doubts += host.places.doubts { host.cluster.names[$0.index] } }
-    report.doubts += maelstrom?.doubts(at: end) ?? []
+    report.doubts += (maelstrom?.doubts(at: end) ?? []) + ledger.doubts
+    if let obstacle = host?.life.obstacle { report.giveUp(obstacle) }
     guard violations.isEmpty, let (process, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
     report.violate(
       "process-starts", on: process, at: end,

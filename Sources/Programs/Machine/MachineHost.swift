@@ -1,3 +1,4 @@
+import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
@@ -21,56 +22,71 @@ final class MachineHost: @unchecked Sendable {
   }
 
   private static let timer = TimerID(0)
-  /// How many lines a process may write in one virtual second.
-  private static let mostLines = 200_000
-  /// How long after an error of its disk a program may exit.
-  private static let timeToExit = Nanoseconds.seconds(10)
 
   let index: Int
   let cluster: MachineCluster
   let network: MachineNetwork
-  private let kind: Kind
-  private let image: MachineImage?
+  let kind: Kind
+  let image: MachineImage?
   private let limits: MachineLimits
   // These have to be set before the first start.
   var logsCalls = false
+  var capturesPackets = false
   var observer = MachineObserver()
   var places = WatchedPlaces()
+  var life = ClusterLife()
+  /// Where the disk is copied at each crash; nil if it is not.
+  var crashFolder: String?
+  /// The stacks of the processes that have crashed since then.
+  var crashStacks = ""
   /// An empty model of the disk; nil if no fault needs one.
   var fileSystem: FileSystem?
 
-  private let placeholders: [String: String]
+  let placeholders: [String: String]
   /// They are nil until the first start, so that the thread which runs the simulation creates them.
-  private var machine: (any HostedMachine)?
-  private var virtual: VirtualMachine?
+  private(set) var machine: (any HostedMachine)?
+  private(set) var virtual: VirtualMachine?
   var disk: HostedDisk? { observer.disk }
   /// nil while the host's process is down.
   private(set) var role: (any HostRole)?
+  /// What runs beside the role in this incarnation.
+  var tasks: [any HostTask] = []
+  /// The settings of the last role, with which tasks run their commands.
+  private(set) var program = ServerSettings.Program()
+  /// Whether it starts only for a command of the user, and without its role.
+  var isVisited = false
+  /// When it first started, on its own clock.
+  private(set) var firstStart: Instant?
   private(set) var hasPower = true
-  private var faults = HostState()
+  private(set) var faults = HostState()
+  /// What has last gone wrong with a command of a task.
+  var lastError: String?
+  /// The number of commands that tasks have started.
+  var jobs: UInt64 = 0
   /// What is done to the files at the next start.
   var damages: [(damage: Damage, seed: UInt64, fault: Int)] = []
-  private var isDamaged = false
+  private(set) var isDamaged = false
   /// Whether the disk has the files and the result of the setup command.
   var isSetUp = false { didSet { if isSetUp { hasEverBeenSetUp = true } } }
   private(set) var hasEverBeenSetUp = false
   /// The `files` of the scenario as they were last written to the disk.
   var writtenFiles: [String: String] = [:]
   /// When a write or a sync has last failed in this incarnation.
-  private var diskErrorAt: Instant?
+  private(set) var diskErrorAt: Instant?
   /// The seed of this incarnation.
-  private var seed: UInt64 = 0
+  private(set) var seed: UInt64 = 0
   /// When the machine has to run next.
-  private var runAt = Instant.never
+  var runAt = Instant.never
   private var timerAt = Instant.never
-  private(set) var recentOutput = RecentOutput()
-  private var flood = (second: Int64(0), lines: 0)
-  private var operations: UInt64 = 0
+  var recentOutput = RecentOutput()
+  var flood = (second: Int64(0), lines: 0)
+  var operations: UInt64 = 0
   /// Those of the current step.
   var effects = Effects<MachineProgram>()
 
   // What the checker reads after each step.
   private(set) var failure: ProcessFailure?
+  var statements = Statements()
   private(set) var startedFiles: [String] = []
   private(set) var approximations: [(process: String, sentence: String)] = []
   /// Why a repetition of the run may differ; nil if it cannot.
@@ -90,6 +106,10 @@ final class MachineHost: @unchecked Sendable {
 
   var name: String { cluster.names[index] }
   var clock: Instant { network.stack.clock }
+  /// The reading of its wall clock in this step.
+  private(set) var wall = Instant.zero
+  var service: Service { role?.service(on: self) ?? .stopped }
+  private var deadline: Instant { tasks.reduce(role?.deadline ?? .never) { min($0, $1.deadline) } }
 
   // MARK: Incarnations
 
@@ -122,7 +142,7 @@ final class MachineHost: @unchecked Sendable {
     }
     if recovered.isNewDisk { (isSetUp, isDamaged) = (false, false) }
     hasPower = true
-    diskErrorAt = nil
+    (diskErrorAt, lastError, jobs) = (nil, nil, 0)
     recentOutput = RecentOutput()
     network.refusal = nil
     for (damage, seed, fault) in exchange(&damages, with: []) {
@@ -139,12 +159,15 @@ final class MachineHost: @unchecked Sendable {
   @discardableResult
   func update(to state: HostState) -> Bool {
     let releases = faults.holdsThreads && !state.holdsThreads
+    let stopsOrStarts = faults.stop != state.stop
     faults = state
+    life.setAbsence(of: index, to: state.isAbsent)
+    if state.isAbsent { hasPower = false }
     virtual?.setDisk(isFull: state.disk.isFull)
     disk?.isFull = state.disk.isFull
     observer.errors = state.callErrors
     if releases { virtual?.releaseThreads() }
-    return releases
+    return releases || stopsOrStarts
   }
 
   func holdThread() -> Bool { role != nil && virtual?.holdThread() == true }
@@ -153,13 +176,17 @@ final class MachineHost: @unchecked Sendable {
   func losePower(keeping survival: Survival, at time: Instant) -> [String] {
     _ = end(losesPower: true)
     disk?.clock = time
+    defer { copyDisk(as: "disk-after-crash") }
     return disk?.losePower(keeping: survival) ?? []
   }
 
   /// Kills all processes, and returns the packets that close their connections.
   func end(losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
     role = nil
+    for task in exchange(&tasks, with: []) { task.end(on: self) }
     disk?.endProcesses()
+    copyDisk(as: "disk-before-crash")
+    copyDisk(as: "disk-after-crash")
     hasPower = !losesPower
     runAt = .never
     timerAt = .never
@@ -169,6 +196,11 @@ final class MachineHost: @unchecked Sendable {
       virtual?.reboot()
     }
     return takePackets()
+  }
+
+  private func copyDisk(as name: String) {
+    // The dump at the end writes to the same folder, and reports the error.
+    if let crashFolder { try? disk?.folder.copy(to: "\(crashFolder)/\(name)") }
   }
 
   private func takePackets() -> [(message: MachineMessage, to: Endpoint)] {
@@ -197,6 +229,7 @@ final class MachineHost: @unchecked Sendable {
     defer { swap(&effects, &buffer) }
     failure = nil
     network.stack.clock = context.monotonic
+    wall = context.shownWall
     disk?.clock = clock
     do {
       try take(input, makeRole, &context)
@@ -206,6 +239,12 @@ final class MachineHost: @unchecked Sendable {
       } else {
         try run(&context)
       }
+      // An action has stopped the server, and now lets it start, perhaps as another variant.
+      if service == .stopped, faults.stop == nil {
+        begin(makeRole())
+        try run(&context)
+      }
+      life.follow(self)
       setTimer()
     } catch {
       if !(error is AllowedExit) {
@@ -225,7 +264,9 @@ final class MachineHost: @unchecked Sendable {
     case .started(let recovered):
       seed = context.choose(.processSeed, slot: 0, below: .max)
       try start(recovered)
-      role = makeRole()
+      firstStart = firstStart ?? clock
+      begin(makeRole())
+      tasks += isVisited ? [] : program.listeners
     case .message(.packet(let message), _): network.stack.receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
     case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)
@@ -233,8 +274,14 @@ final class MachineHost: @unchecked Sendable {
     case .timerFired: runAt = clock
     case .writeCompleted(let token), .writeFailed(let token): finish(token)
     case .request(let request, let operation): try role?.begin(operation, request, on: self)
-    case .undelivered(.line, _), .connectionClosed, .workDone, .resources, .admin: break
+    case .admin(let command): (command as? Order).map(carryOut)
+    case .undelivered(.line, _), .connectionClosed, .workDone, .resources: break
     }
+  }
+
+  private func begin(_ new: any HostRole) {
+    program = new.program ?? program
+    role = isVisited ? IdleRole() : new
   }
 
   private func finish(_ token: WriteToken) {
@@ -248,8 +295,8 @@ final class MachineHost: @unchecked Sendable {
   }
 
   private func run(_ context: inout StepContext) throws {
-    guard let role else { return }
-    if role.deadline <= clock { try role.advance(on: self) }
+    guard role != nil else { return }
+    if deadline <= clock { try advance() }
     guard let machine else { return }
     if virtual?.wakeSockets() == true { runAt = clock }
     // The processes run before packets are sent, so that their answers carry the acknowledgments.
@@ -264,112 +311,36 @@ final class MachineHost: @unchecked Sendable {
         if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskErrorAt = clock }
         isHalted = turn.isHalted
         for note in exchange(&observer.notes, with: []) { effects.append(.output(note, isHighlighted: true)) }
+        for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
         for token in disk?.takeSyncs(of: turn) ?? [] {
           effects.append(.replace(FileID(0), with: FolderRecord()))
           effects.append(.sync(token, directory: true))
         }
-        try role.advance(on: self)
+        try advance()
       }
       for (message, to) in takePackets() { effects.send(message, to: to) }
       if virtual?.wakeSockets() == true { runAt = clock }
     } while runAt <= clock && !isHalted
   }
 
+  private func advance() throws {
+    try role?.advance(on: self)
+    if !tasks.isEmpty { tasks = try tasks.filter { try $0.advance(on: self) } }
+  }
+
+  /// Takes a line from the library or the file for assertions.
+  private func take(statement line: String) throws {
+    guard !ProgramAssertion.isBookkeeping(line) else { return }
+    try log(line)
+    (role as? ServerNode)?.read(line, on: self)
+    guard !takeAssertion(in: line), Value(line: line) == nil else { return }
+    statements.assertions.append(.malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
+  }
+
   private func setTimer() {
-    let next = min(runAt, network.stack.deadline, role?.deadline ?? .never)
+    let next = min(runAt, network.stack.deadline, deadline)
     guard exchange(&timerAt, with: next) != next else { return }
     effects.append(
       next == .never ? .cancelTimer(Self.timer) : .setTimer(Self.timer, after: max(.zero, next - clock)))
-  }
-
-  // MARK: For roles
-
-  /// Replaces the placeholders in a text.
-  func expand(_ text: String, _ more: [String: String] = [:]) -> String {
-    text.replacingPlaceholders { more[$0] ?? placeholders[$0] }
-  }
-
-  /// Starts a process, which runs in this step.
-  ///
-  /// - Parameter number: tells the processes of an incarnation apart, so that each has its own random numbers.
-  func launch(_ command: ProcessCommand, number: UInt64, hasInput: Bool, mergesOutput: Bool) throws
-    -> any HostedProcess
-  {
-    guard let machine else { preconditionFailure("a host starts before its processes") }
-    var command = command
-    let path = command.environment["PATH"] ?? ""
-    command.words[0] = image?.program(command.words[0], searching: path) ?? command.words[0]
-    if case .shared(let run) = kind { command.environment["TMPDIR"] = run.temporaryFolder(for: name) }
-    if case .realTime(let run, _) = kind { command.environment["TMPDIR"] = run.temporaryFolder(for: name) }
-    var digest = Digest()
-    digest.fold(seed, number)
-    runAt = clock
-    return try machine.start(command, seed: digest.words.low, hasInput: hasInput, mergesOutput: mergesOutput)
-  }
-
-  /// Writes a line to the input of a process, which reads it in this step.
-  func write(_ line: [UInt8], to process: any HostedProcess) {
-    process.write(line)
-    runAt = clock
-  }
-
-  func send(_ line: LineMessage, to receiver: Endpoint) { effects.send(.line(line), to: receiver) }
-
-  /// Begins an operation that the client has chosen, and returns its number.
-  func begin(_ operation: Operation) -> RequestID {
-    let clients = cluster.names.count - cluster.nodes
-    let request = RequestID(operations * UInt64(clients) + UInt64(index - cluster.nodes))
-    operations += 1
-    effects.append(.begin(request, Boxed(operation)))
-    return request
-  }
-
-  func log(_ line: String, isHighlighted: Bool = false) throws {
-    effects.append(.output(line, isHighlighted: isHighlighted))
-    recentOutput.append(line, at: clock)
-    let second = clock.nanoseconds / 1_000_000_000
-    if second != flood.second { flood = (second, 0) }
-    flood.lines += 1 + line.utf8.count / 500
-    guard flood.lines > Self.mostLines else { return }
-    throw ProcessFailure(
-      limit: "the amount of output", "wrote more than \(Self.mostLines) lines, or 100 MB, in one virtual second")
-  }
-
-  // MARK: The end of a process
-
-  /// A program that cannot write, or whose files are damaged, is right to exit or to abort, but not to crash in another way.
-  var hasDiskError: Bool { isDamaged || diskErrorAt.map { clock - $0 <= Self.timeToExit } ?? false }
-
-  /// Throws if a process of the program has crashed, or has reported a defect in these lines, and was not allowed to.
-  ///
-  /// - Returns: whether an allowed crash has ended the program.
-  func judgeCrashes(of process: any HostedProcess, _ lines: [String], allowed: [TextPattern]) throws -> Bool {
-    let crashes = lines.compactMap(ProcessCrash.init(reportedIn:)) + process.takeCrashes()
-    for crash in crashes {
-      let isAllowed = crash.isAllowed(by: allowed) || crash.isAbort && hasDiskError
-      let failure = isAllowed ? nil : recentOutput.failure(after: crash, of: process, at: clock)
-      try log("(\(crash.description))", isHighlighted: true)
-      if let failure { throw failure }
-    }
-    return crashes.contains(where: \.endsProgram)
-  }
-
-  /// Ends the incarnation after the end of its program.
-  ///
-  /// - Parameter subject: words before the description of the end.
-  func exit(after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, subject: String = "") throws {
-    guard isAllowed || hasDiskError, end.limit == nil else {
-      throw failure(after: end, of: process, subject: subject)
-    }
-    try log("(the process \(end))", isHighlighted: true)
-    throw AllowedExit()
-  }
-
-  /// Describes the end of a process that should not have ended, with what may have caused it.
-  func failure(after end: ProcessEnd, of process: any HostedProcess, subject: String = "") -> ProcessFailure {
-    var remarks = end == .exited(0) ? ["A server has to stay in the foreground"] : []
-    if let refusal = network.refusal { remarks.append("It had tried to \(refusal)") }
-    return recentOutput.failure(
-      after: end, of: process, subject: subject, remarks: remarks, isIsolated: image != nil, at: clock)
   }
 }

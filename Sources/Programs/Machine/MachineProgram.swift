@@ -49,6 +49,8 @@ extension Scenario {
       host.logsCalls = telemetry.logsCalls
       host.places = places
       host.observer = MachineObserver(of: NodeID(UInt32(host.index)), places)
+      host.observer.awaitsCluster = !host.life.isReady
+      host.capturesPackets = telemetry.capturesPackets
       if host.index < cluster.nodes.count { host.observer.crashStates = telemetry.crashStates }
       if needsModel { host.fileSystem = FileSystem(fileSystem, identifiesStates: listsPoints) }
     }
@@ -95,7 +97,7 @@ package enum MachineMessage: WireMessage {
 
 /// The hosts of a run, as the simulation sees them while their processes are down.
 final class MachineSystem: OperatingSystem {
-  private let hosts: [MachineHost]
+  let hosts: [MachineHost]
 
   init(_ hosts: [MachineHost]) { self.hosts = hosts }
 
@@ -106,6 +108,13 @@ final class MachineSystem: OperatingSystem {
   func refusal(of message: MachineMessage, by process: Int) -> MachineMessage? {
     guard hosts[process].hasPower, case .packet(let message) = message else { return nil }
     return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
+  }
+
+  func service(of process: Int) -> Service { hosts[process].service }
+  func lastError(of process: Int) -> String? { hosts[process].obstacle }
+
+  func reseed(_ seed: UInt64) {
+    for host in hosts { host.virtual?.reseed(avalanche(avalanche(seed) &+ UInt64(host.index) &+ 1)) }
   }
 
   func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
@@ -162,6 +171,20 @@ struct MachineCluster: Sendable {
   /// `n2:6379`
   func name(of address: SocketAddress) -> String {
     "\(host(at: address.ip).map { names[$0] } ?? "localhost"):\(address.port)"
+  }
+
+  /// The text of a list in the commands of a host. It has the nodes that are there.
+  func list(_ list: NodeList, for host: Int, _ absent: Set<Int>) -> String {
+    // A client has no role, and all nodes are its peers.
+    let isAll = list.group == "nodes" || host >= nodes && NodeList.words.contains(list.group)
+    let role = NodeList.words.contains(list.group) ? Hosts.role(of: names[host]) : list.group
+    let members = (0..<nodes).filter {
+      !absent.contains($0) && (isAll || Hosts.role(of: names[$0]) == role) && (list.group != "others" || $0 != host)
+    }
+    return members.map { node in
+      let values = placeholders(of: node)
+      return ["name", "ip", "number"].reduce(list.format) { $0.replacing("%\($1)", with: values[$1] ?? "") }
+    }.joined(separator: list.separator)
   }
 
   /// The values of the placeholders in the commands of a host.

@@ -47,6 +47,14 @@ package struct NetworkStack: Sendable {
       .map { ($0.header.source, $0.header.destination) }
   }
 
+  /// The address at which the host reaches its own listener, or its UDP socket without a peer, on a port; nil if it has none.
+  package func listener(on port: UInt16) -> SocketAddress? {
+    let socket = bound.lazy.map { sockets[$0] }.first {
+      $0.local.port == port && $0.rawProtocol == nil && ($0.isStream ? $0.backlog != nil : $0.remote == nil)
+    }
+    return socket.map { SocketAddress(ip: $0.local.ip == SocketAddress.any ? ip : $0.local.ip, port: port) }
+  }
+
   /// Forgets all connections without telling their peers. No socket may be used afterwards that was opened before.
   package mutating func reboot() {
     for number in bound { sockets[number] = Socket(isStream: true) }

@@ -219,6 +219,25 @@ extern const struct rlimit initial_limits[RLIM_NLIMITS];
 void apply_limit(pid_t, int resource, struct rlimit);
 struct rusage usage_of(int64_t processor_time);
 
+// assertions.c
+/// The shared library writes its messages there.
+#define ASSERTION_DESCRIPTOR (-2000)
+bool write_library(const char *path);
+bool is_library(const vt_machine *, const char *path);
+/// Like `perform_call`. The argument at `place` is a path, which may be that of the shared library.
+int64_t perform_on_file(thread *, long number, const uint64_t arguments[6], int place);
+bool is_assertion_file(const vt_machine *, const open_file *);
+void note_assertions(vt_machine *, const char *bytes, size_t count);
+/// Carries out a write to the file, or one of a whole message.
+int64_t take_assertions(thread *, const buffers *, bool is_message);
+
+// inspection.c
+/// Tells the observer if the signal that ends the thread shows a defect.
+void report_crash(const thread *, int signal);
+
+/// The sender is the same for every user of the real machine. See start.c.
+void signal_from_init(vt_machine *, const process *receiver, int signal);
+
 // signals.c
 uint64_t pending_signals(const thread *);
 /// The pending signals that the thread's process reads from a `signalfd`.

@@ -32,6 +32,11 @@ size_t vt_read(vt_program *program, int stream, const char **bytes) { return 0; 
 const char *vt_call_name(int call) { return 0; }
 void vt_observe(vt_machine *machine, vt_interest interest) {}
 bool vt_hold(vt_machine *machine) { return false; }
+size_t vt_list_threads(const vt_machine *machine, vt_thread *room, size_t count) { return 0; }
+bool vt_waits_for_input(const vt_machine *machine, const vt_program *program) { return false; }
+void vt_close_input(vt_program *program) {}
+void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name) {}
+void vt_reseed(vt_machine *machine, uint64_t seed) {}
 void vt_release_held(vt_machine *machine) {}
 void vt_finish_sync(vt_machine *machine, uint64_t number, int error) {}
 void vt_set_disk_full(vt_machine *machine, bool is_full) {}

@@ -64,6 +64,9 @@ package struct Measure: Hashable, Sendable, Named {
 
 /// How often something happened in a run: a rare event, or an effect of a fault.
 package struct MarkCount: Hashable, Sendable, Named {
+  /// Whether this is the name of an assertion of a real program, such as `sometimes: a leader is elected`.
+  package static func isProperty(_ name: String) -> Bool { name.contains(":") }
+
   package var name: String
   package var count: UInt64
 

@@ -6,6 +6,7 @@ extension RunSummary: Codable {
     case scenario, description, seed, version, verdict, digest, live, machine, approximations
     case notRepeatable = "not_repeatable"
     case virtualNS = "virtual_ns"
+    case readyNS = "ready_ns"
     case wallNS = "wall_ns"
     case events, messages, operations, expectations, violations, faults, incidents, measures, marks, replay, file,
       artifacts
@@ -22,6 +23,7 @@ extension RunSummary: Codable {
     try json.encodeIfPresent(notRepeatable, forKey: .notRepeatable)
     try json.encodeIfPresent(live, forKey: .live)
     try json.encode(virtualNS, forKey: .virtualNS)
+    try json.encodeIfPresent(readyNS, forKey: .readyNS)
     try json.encode(wallNS, forKey: .wallNS)
     try json.encode(events, forKey: .events)
     try json.encode(messages, forKey: .messages)
@@ -60,6 +62,7 @@ extension RunSummary: Codable {
     live = try json.decodeIfPresent(String.self, forKey: .live)
     machine = try json.decodeIfPresent(Machine.self, forKey: .machine)
     try read(.approximations, into: &approximations)
+    readyNS = try json.decodeIfPresent(Int64.self, forKey: .readyNS)
     try read(.wallNS, into: &wallNS)
     try read(.events, into: &events)
     try read(.messages, into: &messages)

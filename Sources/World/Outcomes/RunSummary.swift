@@ -145,6 +145,8 @@ package struct RunSummary: Hashable, Sendable {
   /// How real processes ran, such as "5 processes over gRPC"; nil for a simulated run.
   package var live: String?
   package var virtualNS: Int64 = 0
+  /// When a cluster of real servers became ready; nil if it did not have to.
+  package var readyNS: Int64?
   /// In real time. This is the only field that differs between two equal runs.
   package var wallNS: Int64 = 0
   package var events: UInt64 = 0
@@ -157,7 +159,7 @@ package struct RunSummary: Hashable, Sendable {
   package var incidents: [Incident] = []
   /// Names are unique.
   package var measures: [Measure] = []
-  /// The rare events that occurred.
+  /// The rare events that occurred, and the assertions of real programs that have to be reached.
   package var marks: [MarkCount] = []
   /// The success of operations over the run, for the chart on the terminal. It is not part of `summary.json`.
   package var service: [ServiceSlice] = []

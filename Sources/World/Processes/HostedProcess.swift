@@ -35,9 +35,13 @@ package protocol HostedProcess: AnyObject {
   func takeLines() -> [[UInt8]]
   /// The same for standard error.
   func takeErrors() -> [String]
+  /// Sends a signal, if the machine is isolated. The process gets it in the next turn. Returns the name of the receiver.
+  func signal(_ number: Int32) -> String
 }
 
 extension HostedProcess {
+  package func signal(_ number: Int32) -> String { "" }
+
   /// Returns the lines of standard output since the last call, as text.
   package func takeText() -> [String] {
     takeLines().map { String(decoding: $0.last == 13 ? $0.dropLast() : $0[...], as: UTF8.self) }

@@ -20,10 +20,12 @@ package struct MachineImage: Sendable {
   package static let workingFolder = "/data"
   /// The folders that are empty after a loss of power.
   private static let temporaryFolders = ["/tmp", "/run"]
+  private static let assertionFolder = "/run/assertions"
   package static let environment = [
     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingFolder,
     "USER": "faultline",
-    "LANG": "C.UTF-8", "TZ": "UTC",
+    "LANG": "C.UTF-8", "TZ": "UTC", "ANTITHESIS_OUTPUT_DIR": assertionFolder,
+    "ANTITHESIS_SDK_LOCAL_OUTPUT": assertionFolder + "/sdk.jsonl",
   ]
 
   let name: String
@@ -137,6 +139,8 @@ package struct MachineImage: Sendable {
       add(link == nil ? VT_MOUNT : VT_LINK, path, link ?? path)
     }
     for path in Self.temporaryFolders { add(VT_TEMPORARY, path) }
+    add(VT_FOLDER, Self.assertionFolder)
+    add(VT_LIBRARY, VT_LIBRARY_PATH)
     for mount in mounts.sorted(by: { $0.shown < $1.shown })
     where !mounts.contains(where: { mount.shown.hasPrefix($0.shown + "/") }) {
       guard Self.isClosedToPrograms(mount.real) else {

@@ -69,6 +69,10 @@ package final class MachineObserver {
   package var errors: [CallError] = []
   /// If crash points are listed: the number of partial states of each.
   package var crashStates: Int?
+  /// Whether the cluster is not ready yet. No fault can begin then, so there are no crash points.
+  package var awaitsCluster = false
+  /// Gets each process that crashes, while its memory can still be read.
+  package var inspectCrash: ((StoppedProcess) -> Void)?
   private var output = LineBuffer()
   private var counts: [FaultPlace.Event: Int] = [:]
 
@@ -96,7 +100,8 @@ package final class MachineObserver {
         let found = MachineObserver.at($0).functions(in: String(cString: $1!)).prefix($3)
         $2!.update(from: Array(found), count: found.count)
         return found.count
-      })
+      },
+      take_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) })
   }
 
   private static func at(_ context: UnsafeMutableRawPointer?) -> MachineObserver {
@@ -105,7 +110,7 @@ package final class MachineObserver {
 
   var interest: vt_interest {
     var interest = vt_interest(changes: disk?.followsChanges ?? false, actions: 0, functions: 0)
-    guard disk?.isBeingSetUp != true else { return interest }
+    guard disk?.isBeingSetUp != true, !awaitsCluster else { return interest }
     var calls = errors.flatMap(\.calls) + (crashStates == nil ? [] : FaultPlace.Call.changes + [.send])
     for watch in places.watches where watch.place.nodes.contains(node) {
       switch watch.place.event {
@@ -119,6 +124,12 @@ package final class MachineObserver {
       interest.functions |= 1 << UInt64(function)
     }
     return interest
+  }
+
+  private func take(crashOf process: StoppedProcess) {
+    let stack = process.functions(of: 0, atMost: 12).joined(separator: " ← ")
+    if !stack.isEmpty { notes.append("(\(process.name) crashes in \(stack))") }
+    inspectCrash?(process)
   }
 
   // MARK: Places

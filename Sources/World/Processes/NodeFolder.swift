@@ -100,6 +100,33 @@ package final class NodeFolder {
     return nodes
   }
 
+  /// Replaces a real folder by a copy of the files that programs and the scenario have made.
+  package func copy(to folder: String) throws {
+    let manager = FileManager.default
+    try? manager.removeItem(atPath: folder)
+    try manager.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    var failure: (any Error)?
+    walk(before: { found in
+      guard !found.path.isEmpty, !fixed.contains(found.path) else { return }
+      let target = URL(fileURLWithPath: "\(folder)/\(found.path)")
+      do {
+        let parent = found.kind == S_IFDIR ? target : target.deletingLastPathComponent()
+        try manager.createDirectory(at: parent, withIntermediateDirectories: true)
+        if found.kind == S_IFLNK { symlink(found.content.bytes.text, target.path) }
+        guard found.kind == S_IFREG else { return }
+        try Data().write(to: target)
+        let (file, content) = (try FileHandle(forWritingTo: target), found.content)
+        for (number, page) in content.pages {
+          try file.seek(toOffset: UInt64(number * SparseBytes.pageSize))
+          try file.write(contentsOf: page)
+        }
+        try file.truncate(atOffset: UInt64(content.size))
+        try file.close()
+      } catch { failure = failure ?? error }
+    })
+    if let failure { throw failure }
+  }
+
   /// Removes all files, as if the disk had been replaced.
   func wipe() {
     walk(after: { found in

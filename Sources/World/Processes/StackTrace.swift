@@ -3,10 +3,8 @@ import Foundation
 
 /// The functions that a halted thread is in.
 enum StackTrace {
-  private static let mostFrames = 12
-
   /// The innermost comes first. Frames without a name are left out.
-  static func functions(of place: vt_place) -> [String] {
+  static func functions(of place: vt_place, atMost mostFrames: Int = 12) -> [String] {
     let memory = open("/proc/\(place.tid)/mem", O_RDONLY | O_CLOEXEC)
     defer { close(memory) }
     func word(_ address: UInt64) -> UInt64 {

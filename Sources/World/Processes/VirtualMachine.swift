@@ -23,6 +23,7 @@ package final class VirtualMachine: HostedMachine {
   /// nil if the machine is not isolated, and its programs use the real network.
   package let network: MachineNetwork?
   private let observer: MachineObserver
+  private var assertions = LineBuffer()
 
   /// A machine that shares its files and its network with the real one.
   ///
@@ -123,6 +124,27 @@ package final class VirtualMachine: HostedMachine {
     take(VT_APPROXIMATIONS).map { text in
       let process = text.prefix { $0 != "\t" }
       return (String(process), String(text.dropFirst(process.count + 1)))
+    }
+  }
+
+  /// Returns the lines that programs have sent through the library or the file for assertions since the last call.
+  package func takeAssertions() -> [String] {
+    var bytes: UnsafePointer<CChar>?
+    let count = vt_take(machine, VT_ASSERTIONS, &bytes)
+    return assertions.lines(after: UnsafeRawBufferPointer(start: bytes, count: count)).map {
+      String(decoding: $0, as: UTF8.self)
+    }
+  }
+
+  /// Changes all further random numbers of the programs.
+  package func reseed(_ seed: UInt64) { vt_reseed(machine, seed) }
+
+  /// The processes as they stand between two turns, in the order of their numbers.
+  package var processes: [StoppedProcess] {
+    var threads = [vt_thread](repeating: vt_thread(), count: vt_list_threads(machine, nil, 0))
+    vt_list_threads(machine, &threads, threads.count)
+    return Dictionary(grouping: threads, by: \.shown_pid).sorted { $0.key < $1.key }.map {
+      StoppedProcess($0.value)
     }
   }
 

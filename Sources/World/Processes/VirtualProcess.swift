@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import Foundation
 
 /// A program on a `VirtualMachine`.
-final class VirtualProcess: HostedProcess {
+package final class VirtualProcess: HostedProcess {
   private let machine: VirtualMachine
   private let program: OpaquePointer
   private var output = LineBuffer()
@@ -28,13 +28,29 @@ final class VirtualProcess: HostedProcess {
 
   deinit { vt_end(machine.machine, program) }
 
-  func write(_ line: [UInt8]) {
+  package func signal(_ number: Int32) -> String {
+    var name = [UInt8](repeating: 0, count: 17)
+    vt_signal(machine.machine, program, number, &name)
+    return String(decoding: name.prefix { $0 >= 32 }, as: UTF8.self)
+  }
+
+  package var waitsForInput: Bool { vt_waits_for_input(machine.machine, program) }
+  package func closeInput() { vt_close_input(program) }
+
+  /// Returns what was written to standard output (1) or error (2) since the last call, without waiting for the end of a line.
+  package func takeBytes(of stream: Int32) -> [UInt8] {
+    var bytes: UnsafePointer<CChar>?
+    let count = vt_read(program, stream, &bytes)
+    return Array(UnsafeRawBufferPointer(start: bytes, count: count))
+  }
+
+  package func write(_ line: [UInt8]) {
     (line + [UInt8(ascii: "\n")]).withUnsafeBytes {
       vt_write(program, $0.bindMemory(to: CChar.self).baseAddress, $0.count)
     }
   }
 
-  var end: ProcessEnd? {
+  package var end: ProcessEnd? {
     let status = vt_status_of(program)
     switch status.condition {
     case VT_EXITED: return .exited(status.number)
@@ -48,7 +64,7 @@ final class VirtualProcess: HostedProcess {
     }
   }
 
-  var refusedCall: RefusedCall? {
+  package var refusedCall: RefusedCall? {
     let status = vt_status_of(program)
     guard status.refused_call != 0 else { return nil }
     return RefusedCall(
@@ -56,7 +72,7 @@ final class VirtualProcess: HostedProcess {
       age: Nanoseconds(status.time_since_refusal))
   }
 
-  func takeCrashes() -> [ProcessCrash] {
+  package func takeCrashes() -> [ProcessCrash] {
     var crashes: [ProcessCrash] = []
     var death = vt_death()
     while vt_next_death(program, &death) {
@@ -70,8 +86,8 @@ final class VirtualProcess: HostedProcess {
     VirtualMachine.name(ofCall: call) ?? "\(call) (x86-64)"
   }
 
-  func takeLines() -> [[UInt8]] { take(1, &output) }
-  func takeErrors() -> [String] { take(2, &errors).map { String(decoding: $0, as: UTF8.self) } }
+  package func takeLines() -> [[UInt8]] { take(1, &output) }
+  package func takeErrors() -> [String] { take(2, &errors).map { String(decoding: $0, as: UTF8.self) } }
 
   private func take(_ stream: Int32, _ buffer: inout LineBuffer) -> [[UInt8]] {
     var bytes: UnsafePointer<CChar>?

@@ -46,6 +46,11 @@ package struct ProcessReport: Sendable {
   package var watchingReads: [HistoryEvent] = []
   /// In their order; empty unless `TelemetryPlan.crashStates` asks for them.
   package var crashPoints: [CrashPoint] = []
+  /// The assertions of the programs that have to be reached, each with how often it has held.
+  package var properties: [MarkCount] = []
+  package var exported = ExportedTelemetry()
+  /// The content of a pcap file; empty unless `TelemetryPlan.capturesPackets` asks for it.
+  package var capture: [UInt8] = []
   package private(set) var violations: [Violation] = []
   /// The first limit of Faultline that a process has met.
   package private(set) var limit: Finding?
@@ -65,6 +70,11 @@ package struct ProcessReport: Sendable {
     if place == approximations.count { approximations.append(Approximation(sentence)) }
     if !approximations[place].processes.contains(process) { approximations[place].processes.append(process) }
     if !approximations[place].hosts.contains(host) { approximations[place].hosts.append(host) }
+  }
+
+  /// The run has ended before the cluster was ready, so nothing is known about it.
+  package mutating func giveUp(_ sentence: String) {
+    if !endsRun { limit = Finding(name: Finding.service, outcome: .inconclusive, detail: sentence) }
   }
 
   package mutating func meet(limit name: String, at now: Instant, _ detail: String) {

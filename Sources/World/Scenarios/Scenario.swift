@@ -107,6 +107,20 @@ package struct Scenario: Hashable, Sendable {
     }
   }
 
+  /// The scenario with the times of a run in which the cluster has taken this long to become ready.
+  package func delayed(by delay: Nanoseconds) -> Scenario {
+    guard delay > .zero else { return self }
+    var scenario = self
+    scenario.duration = duration + delay
+    scenario.healAt = healAt + delay
+    scenario.faults = faults.map { $0.delayed(by: delay) }
+    guard let workload else { return scenario }
+    scenario.workload?.start = workload.start + delay
+    scenario.workload?.stop = workload.stop + delay
+    scenario.workload?.finalReads = workload.finalReads.map { $0 + delay }
+    return scenario
+  }
+
   /// The time in which operations are invoked; nil if there are none.
   package var operationWindow: Range<Instant>? {
     if let workload { return workload.start..<workload.stop }

@@ -20,6 +20,11 @@ package protocol OperatingSystem<Message>: AnyObject, Sendable {
   /// gets its last timer.
   func update(_ process: Int, to state: HostState) -> Bool
   func takeNews(of process: Int) -> [SystemNews]
+  func service(of process: Int) -> Service
+  /// What has last gone wrong with a command or a check of readiness, as a clause; nil if nothing has.
+  func lastError(of process: Int) -> String?
+  /// Changes all further random numbers of the programs.
+  func reseed(_ seed: UInt64)
 
   /// A sync has reached the disk. The process learns of it by an input.
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome)
@@ -44,6 +49,18 @@ package enum SystemNews: Hashable, Sendable {
   case callFailed
   /// Damage by the fault with this index.
   case damaged(by: Int)
+  /// The order of the action with this number has ended.
+  case finished(UInt32, failure: String?)
+  /// A server has not stopped in time.
+  case killed
+  /// The process with this index may start, or has something else to do.
+  case wakes(Int)
+  case clusterIsReady
+}
+
+/// The state of the server on a host.
+package enum Service: Sendable {
+  case starting, ready, stopping, stopped
 }
 
 extension Simulation {

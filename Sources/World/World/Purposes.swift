@@ -32,6 +32,7 @@ extension Purpose {
   static let faultShape = Purpose(35, "fault-shape")
   static let faultPlace = Purpose(53, "fault-place")
   static let survival = Purpose(54, "survival")
+  static let faultLength = Purpose(55, "fault-length")
   static let core = Purpose(57, "core")
   static let flap = Purpose(56, "flap")
   static let swarm = Purpose(39, "swarm")

@@ -75,7 +75,9 @@ import FaultlineTelemetry
       syncsStalled, writesMisdirected, messagesFiltered, messagesCorrupted,
       clocksChanged, processesSlowed, processesReconfigured, workDelayed, memoryLeaked,
       processesKilled, commandsGiven, clocksRead, syncedRecordsLost, recordsSpared, disksSpared, readingsFalsified,
-      changesLost, threadsHeld, callsFailed, hostsStopped
+      changesLost, threadsHeld, callsFailed, hostsStopped, serversStopped, serversKilled, serversStarted,
+      nodesRetired,
+      actionsFailed
 
     @usableFromInline package var name: StaticText {
       switch self {
@@ -112,6 +114,11 @@ import FaultlineTelemetry
       case .readingsFalsified: "readings_falsified"
       case .changesLost: "unsynced_changes_lost"
       case .hostsStopped: "idle_hosts_stopped"
+      case .serversStopped: "servers_stopped"
+      case .serversKilled: "servers_killed"
+      case .serversStarted: "servers_started"
+      case .nodesRetired: "nodes_retired"
+      case .actionsFailed: "actions_failed"
       case .threadsHeld: "threads_held"
       case .callsFailed: "calls_failed"
       }
@@ -121,7 +128,9 @@ import FaultlineTelemetry
     /// inputs, a changed clock that is never read, a lost sync without a crash, or what the disk budget has prevented.
     var isNoticeable: Bool {
       switch self {
-      case .recordsDamaged, .processesSlowed, .clocksChanged, .syncsLost, .recordsSpared, .disksSpared: false
+      case .recordsDamaged, .processesSlowed, .clocksChanged, .syncsLost, .recordsSpared, .disksSpared,
+        .actionsFailed:
+        false
       default: true
       }
     }
@@ -149,6 +158,8 @@ import FaultlineTelemetry
     package var trigger: Trigger?
     /// What real programs have lost by it, one sentence each.
     package var losses: [String] = []
+    /// Where and why an action has failed: `on n2: it is down`.
+    package var failure: String?
 
     @usableFromInline package init(
       from: Instant, until: Instant?, hosts: [NodeID], branch: Int, action: FaultAction? = nil, due: Instant? = nil,
@@ -196,6 +207,11 @@ import FaultlineTelemetry
   @usableFromInline package var processes: [String]
   @usableFromInline package var history: [HistoryEvent] = []
   package var output = ProcessOutput()
+  /// When the cluster became ready. The times of the scenario count from then.
+  package var readyAt = Instant.zero
+  /// The nodes that are not there at the end.
+  package var absent: [NodeID] = []
+  package var exported = ExportedTelemetry()
   package var traces = Traces()
   package var metrics = SampledMetrics()
   @usableFromInline package var messages = MessageCounts()

@@ -21,6 +21,8 @@ extension Simulation {
     var recording = Recording(processes: plan.names)
     recording.history = history()
     recording.output = output
+    recording.readyAt = readyAt
+    recording.absent = absent
     recording.traces = telemetry.traces(endingAt: now)
     recording.metrics = sampledMetrics
     recording.messages = counts

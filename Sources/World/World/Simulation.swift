@@ -9,7 +9,7 @@ import FaultlineTelemetry
 /// It is a plain value, and a copy of it is a fork (`fork()`). Copies share no mutable state, and reach the same digest
 /// if both continue without changes from outside.
 @usableFromInline package struct Simulation<P: Program, J: Checker>: Sendable where J.Watched == P {
-  @usableFromInline package let plan: SimulationPlan<P>
+  @usableFromInline package internal(set) var plan: SimulationPlan<P>
   @usableFromInline package internal(set) var now = Instant.zero
   @usableFromInline package internal(set) var events: UInt64 = 0
   @usableFromInline package internal(set) var checker: J
@@ -65,6 +65,9 @@ import FaultlineTelemetry
   /// The number of steps that have changed the status of their process.
   @usableFromInline var statusChanges: UInt64 = 0
   package internal(set) var output = ProcessOutput()
+  /// The nodes that have not joined the cluster yet, or have been retired.
+  var absent: [NodeID] = []
+  package internal(set) var readyAt = Instant.zero
 
   @usableFromInline package init(_ plan: SimulationPlan<P>, checker: J) {
     self.plan = plan
@@ -89,10 +92,7 @@ import FaultlineTelemetry
     recorder = TraceRecorder(plan)
     nextSample = plan.telemetry.sampling == nil ? .never : .zero
     rolling.fold(plan.seed, UInt64(plan.programs.count))
-    for index in processes.indices { queue.push(.start(Int32(index), incarnation: 0), at: .zero) }
-    scheduleWorkload()
-    if !plan.isCompanion { scheduleFaults() }
-    if case .core(let moment) = plan.healing { queue.push(.heal, at: moment) }
+    scheduleStarts()
   }
 
   /// An independent copy that continues exactly as this simulation would.
@@ -104,6 +104,7 @@ import FaultlineTelemetry
     choices = Choices(seed: seed, fixed: plan.choices.map(\.fixed))
     scheduler.draw(from: choices)
     companion?.reseed(seed)
+    plan.system?.reseed(seed)
   }
 
   /// The digest of all events so far.

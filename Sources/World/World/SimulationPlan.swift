@@ -10,6 +10,10 @@ import FaultlineTelemetry
   @usableFromInline package var programs: [P]
   package var interface = ProgramInterface(of: P.self)
   package var system: (any OperatingSystem<P.Message>)?
+  /// nil if the cluster is ready, or nothing tells when it is.
+  package var startUp: StartUp?
+  /// The nodes that are not there until an action starts them.
+  package var absent: [NodeID] = []
   /// Other programs for the same processes, from variant 1 on. Each variant has one for every process.
   @usableFromInline package var variants: [[P]] = []
   /// The number of nodes. Hosts with lower indices are nodes, the others are clients. Each host runs one process.
@@ -116,6 +120,8 @@ package struct ProgramInterface: Sendable {
   package var logsCalls = false
   /// If the crash points of real programs are listed: the number of partial states that each one gets.
   package var crashStates: Int?
+  /// Whether the packets between real programs are kept.
+  package var capturesPackets = false
 
   @usableFromInline package static let off = TelemetryPlan(spans: false, sampling: nil)
 

@@ -36,7 +36,7 @@ extension HostileInput {
     .init(
       "nothing as a cluster",
       cluster(""),
-      "4:9: cluster: found nothing; expected a map with nodes, program, raft, gossip, crdt, mesh, server, restart_after, variants, zones or racks"
+      "4:9: cluster: found nothing; expected a map with nodes, roles, program, raft, gossip, crdt, mesh, server, restart_after, variants, zones or racks"
     ),
     .init(
       "an external program without a command",

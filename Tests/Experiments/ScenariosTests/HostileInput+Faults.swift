@@ -12,7 +12,7 @@ extension HostileInput {
     .init(
       "a fault that does nothing",
       section("faults: [{at: 1s}]\n"),
-      "5:10: faults has none of crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, revoke, rotate_root, renew, entry or impersonate; expected one"
+      "5:10: faults has none of crash, restart, pause, partition, link, disk, damage, wipe, clock, slow, power, rolling_restart, reconfigure, load, leak, latency, sensor, hold_thread, io_error, membership, transfer_leadership, leave, run, signal, stop, start, retire, files, upgrade, steps, revoke, rotate_root, renew, entry or impersonate; expected one"
     ),
     .init(
       "a fault that does two things",
@@ -362,7 +362,7 @@ extension HostileInput {
     .init(
       "a leader in gossip",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, program: gossip}\nfaults: [{at: 1s, crash: leader}]\nexpect: [safety]\n",
-      "5:26: faults.crash: found 'leader'; expected a host name or random, majority, minority, some or all: nodes of 'gossip' have no roles"
+      "5:26: faults.crash: found 'leader'; expected a host name or random, majority, minority, some or all: 'leader' is for other programs than 'gossip'"
     ),
     .init(
       "a ring of three",

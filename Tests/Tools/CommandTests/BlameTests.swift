@@ -13,7 +13,8 @@ struct BlameTests {
   func crash(signal: String) throws {
     let run = try ServerRun(Self.child(diesOf: signal))
     #expect(run.answer.status == 1, "\(run.text)")
-    #expect(run.lines == ["(python3 died of \(signal))"])
+    #expect(run.lines.first?.hasPrefix("(python3 crashes in kill ← ") == true)
+    #expect(run.lines.dropFirst() == ["(python3 died of \(signal))"])
   }
 
   @Test("Processes may end each other", arguments: ["SIGTERM", "SIGKILL"])

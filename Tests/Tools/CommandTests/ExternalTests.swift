@@ -193,7 +193,5 @@ struct ExternalTests {
       #expect(answer.status == 65)
       #expect(answer.errors.contains(message), "\(answer.errors)")
     }
-    let branch = try Tool.run("branch", "\(Self.folder)/echo.yaml")
-    #expect(branch.status == 65 && branch.errors.contains("real processes"))
   }
 }

@@ -18,12 +18,9 @@ def initiate():
     members = [{"_id": number, "host": name} for number, name in enumerate(NODES)]
     settings = {"electionTimeoutMillis": 2000, "heartbeatIntervalMillis": 500}
     admin = pymongo.MongoClient("localhost", directConnection=True).admin
-    while "setName" not in admin.command("hello"):
-        try:
-            admin.command("replSetInitiate", {"_id": "set", "members": members, "settings": settings})
-        except pymongo.errors.OperationFailure as error:
-            print(error)
-        time.sleep(0.5)
+    admin.command("replSetInitiate", {"_id": "set", "members": members, "settings": settings})
+    # The driver waits for a primary.
+    pymongo.MongoClient(NODES, replicaSet="set", w="majority").test.start.insert_one({})
 
 
 def work():

@@ -1,6 +1,6 @@
 """nats.py NUMBER SERVER...: uses the last message of each subject of a JetStream stream as a register.
 
-It writes its history to standard output, one line before and one after each operation.
+It writes its history to standard output, one line before and one after each operation. `nats.py create` creates the stream.
 """
 import base64, itertools, json, random, socket, sys, time
 
@@ -38,19 +38,14 @@ def read(connection, key):
     return message and int(base64.b64decode(message["data"]))
 
 
-number, servers = int(sys.argv[1]), sys.argv[2:]
-time.sleep(number)
-while True:
-    try:
-        connection = Connection(random.choice(servers))
-        connection.request("$JS.API.STREAM.CREATE.kv", {"name": "kv", "subjects": ["kv.*"], "storage": "file", "num_replicas": 3})
-        break
-    except OSError:
-        time.sleep(1)
+if sys.argv[1] == "create":
+    Connection("localhost").request("$JS.API.STREAM.CREATE.kv", {"name": "kv", "subjects": ["kv.*"], "storage": "file", "num_replicas": 3})
+    sys.exit()
 
+number, servers, connection = int(sys.argv[1]), sys.argv[2:], None
 for value in itertools.count(number * 100_000):
     time.sleep(random.uniform(0.1, 0.4))
-    key, writes = f"k{random.randrange(4)}", random.random() < 0.5
+    key, writes = f"k{random.randrange(8)}", random.random() < 0.5
     report(type="invoke", f="write" if writes else "read", key=key, value=value if writes else None)
     try:
         connection = connection or Connection(random.choice(servers))

@@ -2,15 +2,16 @@
 faultline: 1
 name: galera
 description: Three MariaDB servers form a cluster with Galera. One of them crashes, and joins again.
-duration: 45s
+duration: 25s
 cluster:
-  nodes: 3
+  roles:
+    first: {server: {command: 'test -e db/grastate.dat || NEW="--wsrep-new-cluster --init-file=/data/init.sql"; exec mariadbd --defaults-file=/data/my.cnf $NEW'}}
+    second: {server: {after: first}}
+    third: {server: {after: second}}
   program: server
   server:
-    setup: mariadb-install-db --defaults-file=/data/my.cnf --skip-test-db >/dev/null; sleep $((6 * (${number} - 1)))
-    command: |
-      if [ ${name} = n1 ] && [ ! -e db/grastate.dat ]; then NEW="--wsrep-new-cluster --init-file=/data/init.sql"; fi
-      exec /usr/sbin/mariadbd --defaults-file=/data/my.cnf $NEW
+    setup: mariadb-install-db --defaults-file=/data/my.cnf --skip-test-db >/dev/null
+    command: mariadbd --defaults-file=/data/my.cnf
     files:
       my.cnf: |
         [mariadbd]
@@ -25,13 +26,14 @@ cluster:
         wsrep_on = ON
         wsrep_provider = /usr/lib/galera/libgalera_smm.so
         wsrep_provider_options = "gcache.size=8M"
-        wsrep_cluster_address = gcomm://n1,n2,n3
+        wsrep_cluster_address = gcomm://${nodes|%name}
         wsrep_node_address = ${ip}
         wsrep_sst_method = rsync
         wsrep_sync_wait = 1
       init.sql: |
         create database if not exists test;
         create table if not exists test.kv (k char(8) primary key, v bigint);
+    ready: {line: Synchronized with group}
     client:
       get:
         command: mariadb -h ${server} -Ne "select v from test.kv where k = '${key}'"
@@ -39,7 +41,6 @@ cluster:
         command: mariadb -h ${server} -e "replace into test.kv values ('${key}', ${value})"
         fail: Can't connect|not yet prepared|Deadlock
 network: {latency: 1ms..3ms}
-workload: {type: register, clients: 2, rate: 4/s, mix: {put: 50%, get: 50%}, keys: 3, start: 20s}
-faults:
-  - {at: 24s, for: 8s, crash: n3}
+workload: {type: register, clients: 2, rate: 4/s, keys: 3}
+faults: [{at: 4s, for: 8s, crash: third}]
 expect: [safety, linearizable, recovers: {within: 15s}]

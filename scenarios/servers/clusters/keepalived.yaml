@@ -4,14 +4,13 @@ name: keepalived
 description: >-
   Three web servers share one address by VRRP. The master loses power, and another node takes the address. Clients know only
   that address.
-duration: 30s
+duration: 25s
 cluster:
   nodes: 3
   program: server
   server:
-    command: |
-      python3 -m http.server 80 2>/dev/null &
-      exec keepalived --dont-fork --log-console --no-syslog --vrrp --use-file /data/keepalived.conf
+    processes: {web: python3 -m http.server 80}
+    command: keepalived --dont-fork --log-console --no-syslog --vrrp --use-file /data/keepalived.conf
     files:
       k0: '1'
       keepalived.conf: |
@@ -26,10 +25,10 @@ cluster:
           }
         }
     leader: {from: Entering MASTER STATE, until: Entering BACKUP STATE}
+    ready: {command: 'curl -sSf http://10.0.0.100/k0'}
     client:
       get: {command: 'curl -sSf http://10.0.0.100/${key}'}
 network: {latency: 1ms..3ms}
-workload: {type: register, rate: 5/s, mix: {get: 100%}, keys: 1, start: 5s}
-faults:
-  - {at: 10s, for: 10s, power: leader}
+workload: {type: register, rate: 5/s, mix: {get: 100%}, keys: 1}
+faults: [{at: 5s, for: 10s, power: leader}]
 expect: [safety, {measure: unavailability, at_most: 5s}, recovers: {within: 2s}]

@@ -15,7 +15,7 @@ cluster:
   restart_after: 50ms
 network: {latency: 100us..500us}
 disks: {filesystem: posix}
-workload: {type: own, clients: 3, start: 5ms}
+workload: {type: own, clients: 3}
 faults:
   - every: 20ms..50ms
     between: [10ms, 460ms]

@@ -13,5 +13,5 @@ cluster:
     environment: {IP: "${ip}", PATIENT: yes}
     client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
 disks: {filesystem: posix}
-workload: {type: own, clients: 1, start: 10ms}
+workload: {type: own, clients: 1}
 expect: [safety, linearizable]

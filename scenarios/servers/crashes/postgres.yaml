@@ -2,7 +2,7 @@
 # For `faultline crashes`, after build.sh. With `-c full_page_writes=off`, a torn page loses data.
 faultline: 1
 name: postgres
-duration: 800ms
+duration: 500ms
 cluster:
   nodes: 1
   program: server
@@ -15,16 +15,16 @@ cluster:
       alter table kv alter v set storage plain
       insert into kv select generate_series(0, 3)
       END
-    command: >-
-      /usr/bin/python3 /scenario/engines.py postgres || kill $$ &
-      exec postgres -c unix_socket_directories= -c shared_buffers=1MB -c recovery_init_sync_method=syncfs $OPTIONS
+    processes: {store: /usr/bin/python3 /scenario/engines.py postgres}
+    command: exec postgres -c unix_socket_directories= -c shared_buffers=1MB -c recovery_init_sync_method=syncfs $OPTIONS
     environment:
       IP: ${ip}
       PATIENT: yes
       PATH: /usr/lib/postgresql/15/bin:/usr/bin:/bin
       PGDATA: /data/db
       OPTIONS: ""
+    ready: {command: pg_isready -h localhost}
     client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
 disks: {filesystem: posix}
-workload: {type: own, clients: 1, start: 300ms}
+workload: {type: own, clients: 1}
 expect: [safety, linearizable]

@@ -14,5 +14,5 @@ cluster:
       PRAGMAS: pragma journal_mode = delete; pragma synchronous = extra
     client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
 disks: {filesystem: posix}
-workload: {type: own, clients: 1, start: 10ms}
+workload: {type: own, clients: 1}
 expect: [safety, linearizable]

@@ -2,7 +2,7 @@
 faultline: 1
 name: bind
 description: The TXT records of BIND, read and updated over UDP, survive a loss of power.
-duration: 14s
+duration: 11s
 cluster:
   nodes: 1
   program: server
@@ -16,6 +16,7 @@ cluster:
       test.zone: |
         @ 60 SOA n1. root. 1 60 60 60 60
         @ 60 NS n1.
+    ready: {line: running$}
     client:
       get:
         command: dig @n1 ${key}.test txt
@@ -23,7 +24,6 @@ cluster:
         absent: NXDOMAIN
       put:
         command: printf 'server n1\nzone test\ndel ${key}.test\nadd ${key}.test 60 txt ${value}\nsend\n' | nsupdate
-workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
-faults:
-  - {at: 6s, for: 2s, power: all}
+workload: {type: register, rate: 8/s, keys: 4}
+faults: [{at: 3s, for: 2s, power: all}]
 expect: [safety, linearizable, recovers: {within: 5s}]

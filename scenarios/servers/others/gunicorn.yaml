@@ -2,7 +2,7 @@
 faultline: 1
 name: gunicorn
 description: A Python application in Gunicorn, with a worker process of four threads.
-duration: 14s
+duration: 11s
 cluster:
   nodes: 1
   program: server
@@ -16,13 +16,13 @@ cluster:
                 values[request["PATH_INFO"]] = request["wsgi.input"].read()
             respond("200 OK", [])
             return [values.get(request["PATH_INFO"], b"")]
+    ready: {port: 8080}
     client:
       get:
         command: curl -sSf http://n1:8080/${key}
         absent: 'error: 404'
       put:
         command: curl -sSf -X PUT http://n1:8080/${key} -d ${value}
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
-faults:
-  - {at: 6s, for: 2s, partition: {from: c1, to: n1}}
+workload: {type: register, rate: 3/s, keys: 2}
+faults: [{at: 3s, for: 2s, partition: {from: c1, to: n1}}]
 expect: [safety, linearizable, recovers: {within: 5s}]

@@ -2,9 +2,9 @@
 faultline: 1
 name: haproxy
 description: HAProxy in front of memcached is killed and starts again.
-duration: 14s
+duration: 11s
 cluster:
-  nodes: [n1, {name: cache, server: {command: memcached}}]
+  nodes: [{name: n1, server: {after: cache}}, {name: cache, server: {command: memcached}}]
   program: server
   server:
     command: haproxy -db -f haproxy.cfg
@@ -16,6 +16,7 @@ cluster:
           timeout client 5s
           timeout server 5s
           server cache cache:11211 check
+    ready: {port: 11211}
     client:
       get:
         command: printf 'get ${key}\r\nquit\r\n' | nc n1 11211
@@ -24,7 +25,6 @@ cluster:
       put:
         command: printf 'set ${key} 0 0 8\r\n%08d\r\nquit\r\n' ${value} | nc n1 11211
         ok: ^STORED
-workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
-faults:
-  - {at: 6s, for: 2s, crash: n1}
+workload: {type: register, rate: 8/s, keys: 4}
+faults: [{at: 3s, for: 2s, crash: n1}]
 expect: [safety, linearizable, recovers: {within: 5s}]

@@ -2,7 +2,7 @@
 faultline: 1
 name: mariadb
 description: MariaDB with InnoDB loses power.
-duration: 14s
+duration: 11s
 cluster:
   nodes: 1
   program: server
@@ -17,12 +17,12 @@ cluster:
         innodb_log_file_size = 8M
       init.sql: |
         create table if not exists test.kv (k char(8) primary key, v bigint);
+    ready: {line: ready for connections}
     client:
       get:
         command: mariadb -h n1 -Ne "select v from test.kv where k = '${key}'"
       put:
         command: mariadb -h n1 -e "replace into test.kv values ('${key}', ${value})"
-workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
-faults:
-  - {at: 6s, for: 2s, power: all}
+workload: {type: register, rate: 8/s, keys: 4}
+faults: [{at: 3s, for: 2s, power: all}]
 expect: [safety, linearizable, recovers: {within: 5s}]

@@ -2,13 +2,14 @@
 faultline: 1
 name: memcached
 description: memcached with four threads, which run in random order.
-duration: 14s
+duration: 11s
 cluster:
   nodes: 1
   program: server
   server:
     command: memcached --threads 4
     threads: random
+    ready: {port: 11211}
     client:
       get:
         command: printf 'get ${key}\r\nquit\r\n' | nc n1 11211
@@ -17,7 +18,6 @@ cluster:
       put:
         command: printf 'set ${key} 0 0 8\r\n%08d\r\nquit\r\n' ${value} | nc n1 11211
         ok: ^STORED
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
-faults:
-  - {at: 6s, for: 2s, partition: {from: c1, to: n1}}
+workload: {type: register, rate: 3/s, keys: 2}
+faults: [{at: 3s, for: 2s, partition: {from: c1, to: n1}}]
 expect: [safety, linearizable, recovers: {within: 5s}]

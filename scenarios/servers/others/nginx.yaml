@@ -2,7 +2,7 @@
 faultline: 1
 name: nginx
 description: nginx with two worker processes stores files by WebDAV, is killed, and starts again.
-duration: 14s
+duration: 11s
 cluster:
   nodes: 1
   program: server
@@ -15,13 +15,13 @@ cluster:
         worker_processes 2;
         events {}
         http { access_log off; sendfile on; server { listen 8080; root /data; dav_methods PUT; } }
+    ready: {port: 8080}
     client:
       get:
         command: curl -sSf http://n1:8080/${key}
         absent: 'error: 404'
       put:
         command: curl -sSf -X PUT http://n1:8080/${key} -d ${value}
-workload: {type: commands, rate: 8/s, mix: {put: 50%, get: 50%}, keys: 4, start: 3s}
-faults:
-  - {at: 6s, for: 2s, crash: n1}
+workload: {type: register, rate: 8/s, keys: 4}
+faults: [{at: 3s, for: 2s, crash: n1}]
 expect: [safety, linearizable, recovers: {within: 5s}]

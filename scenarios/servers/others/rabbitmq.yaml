@@ -2,7 +2,7 @@
 faultline: 1
 name: rabbitmq
 description: The global parameters of RabbitMQ, set through its management plugin, as a key-value store.
-duration: 22s
+duration: 12s
 cluster:
   nodes: 1
   program: server
@@ -19,6 +19,7 @@ cluster:
         loopback_users = none
       plugins: |
         [rabbitmq_management].
+    ready: {line: Server startup complete}
     client:
       get:
         command: curl -sSf -u guest:guest n1:15672/api/global-parameters/${key}
@@ -26,7 +27,6 @@ cluster:
         absent: 'error: 404'
       put:
         command: curl -sSf -u guest:guest -X PUT n1:15672/api/global-parameters/${key} --json '{"value":${value}}'
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 10s}
-faults:
-  - {at: 14s, for: 2s, partition: {from: c1, to: n1}}
+workload: {type: register, rate: 3/s, keys: 2}
+faults: [{at: 4s, for: 2s, partition: {from: c1, to: n1}}]
 expect: [safety, linearizable, recovers: {within: 5s}]

@@ -2,7 +2,7 @@
 faultline: 1
 name: zookeeper
 description: The leader of three ZooKeeper servers is killed.
-duration: 14s
+duration: 11s
 cluster:
   nodes: 3
   program: server
@@ -19,10 +19,9 @@ cluster:
         initLimit=10
         syncLimit=4
         admin.enableServer=false
-        server.1=n1:2888:3888
-        server.2=n2:2888:3888
-        server.3=n3:2888:3888
+        ${peers|server.%number=%name:2888:3888|\n}
     leader: {from: ' LEADING$', until: ' LOOKING$'}
+    ready: {line: 'Peer state changed: \w+ - broadcast'}
     client:
       get:
         command: >-
@@ -33,7 +32,6 @@ cluster:
         command: >-
           python3 -c "from kazoo.client import *; z = KazooClient('${server}'); z.start(); z.ensure_path('/${key}');
           z.set('/${key}', b'${value}')"
-workload: {type: commands, rate: 3/s, mix: {put: 50%, get: 50%}, keys: 2, start: 3s}
-faults:
-  - {at: 6s, for: 2s, crash: leader}
+workload: {type: register, rate: 3/s, keys: 2}
+faults: [{at: 3s, for: 2s, crash: leader}]
 expect: [safety, linearizable, recovers: {within: 5s}]

@@ -3,17 +3,18 @@ faultline: 1
 name: etcd-lock
 description: >-
   Clients that pause for longer than their lease hold a lock of etcd at the same time as others. With `type: fenced-lock`, the run passes.
-duration: 60s
+duration: 58s
 cluster:
   nodes: 1
   program: server
   server:
     command: etcd --data-dir etcd --listen-client-urls http://${ip}:2379 --advertise-client-urls http://${name}:2379
+    ready: {line: ready to serve client requests}
     client: {ready: etcd}
 network: {latency: 1ms..3ms}
-workload: {type: lock, clients: 3, think: 100ms, start: 2s}
+workload: {type: lock, clients: 3, think: 100ms}
 faults:
   - every: 4s
-    between: [3s, 55s]
+    between: [1s, 53s]
     one_of: [{pause: [c1, c2], for: 3500ms}]
 expect: [safety]

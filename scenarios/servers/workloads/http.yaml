@@ -2,7 +2,7 @@
 faultline: 1
 name: http-register
 description: The WebDAV module of nginx as a store, whose server crashes.
-duration: 5s
+duration: 4500ms
 cluster:
   nodes: 1
   program: server
@@ -19,9 +19,9 @@ cluster:
           proxy_temp_path bodies; fastcgi_temp_path bodies; uwsgi_temp_path bodies; scgi_temp_path bodies;
           server { listen 80; root /data; dav_methods PUT DELETE; log_not_found off; }
         }
+    ready: {port: 80}
     client: {ready: http}
 network: {latency: 1ms..3ms}
-workload: {type: register, keys: 3, clients: 3, think: 10ms, start: 500ms}
-faults:
-  - {at: 2s, for: 200ms, crash: n1}
+workload: {type: register, keys: 3, clients: 3, think: 10ms}
+faults: [{at: 1500ms, for: 200ms, crash: n1}]
 expect: [safety, linearizable]

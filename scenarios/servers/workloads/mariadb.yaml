@@ -2,7 +2,7 @@
 faultline: 1
 name: mariadb-transactions
 description: Clients of MariaDB append to lists in serializable transactions.
-duration: 3s
+duration: 2s
 cluster:
   nodes: 1
   program: server
@@ -20,7 +20,8 @@ cluster:
         innodb_buffer_pool_size = 16M
         key_buffer_size = 1M
         aria_pagecache_buffer_size = 1M
+    ready: {line: ready for connections}
     client: {ready: mariadb, options: {isolation: serializable}}
 network: {latency: 500us}
-workload: {type: list-append, clients: 8, rate: 500/s, start: 1s}
+workload: {type: list-append, clients: 8, rate: 500/s}
 expect: [safety, strict_serializable]

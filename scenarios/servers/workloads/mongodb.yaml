@@ -2,20 +2,19 @@
 faultline: 1
 name: mongodb-bank
 description: Clients move money in transactions of MongoDB, whose primary crashes.
-duration: 30s
+duration: 22s
 cluster:
   nodes: 3
   program: server
   server:
     folder: ..
     environment: {PATH: '/opt/mongodb/bin:/usr/bin:/bin'}
-    command: |
-      if [ ${name} = n1 ]; then python3 /scenario/clients/mongodb.py initiate & fi
-      exec mongod --dbpath /data --replSet set --bind_ip_all --wiredTigerCacheSizeGB 0.25 --quiet
+    init: python3 /scenario/clients/mongodb.py initiate
+    command: mongod --dbpath /data --replSet set --bind_ip_all --wiredTigerCacheSizeGB 0.25 --quiet
     leader: {from: Transition to primary complete, until: '"oldState":"PRIMARY"'}
+    ready: {port: 27017}
     client: {ready: mongodb}
 network: {latency: 1ms..3ms}
-workload: {type: bank, clients: 3, think: 100ms, timeout: 3s, start: 8s}
-faults:
-  - {at: 14s, for: 4s, crash: leader}
+workload: {type: bank, clients: 3, think: 100ms, timeout: 3s}
+faults: [{at: 6s, for: 4s, crash: leader}]
 expect: [safety]

@@ -2,15 +2,15 @@
 faultline: 1
 name: nats-log
 description: Logs in a stream of NATS JetStream, whose server crashes.
-duration: 6s
+duration: 5500ms
 cluster:
   nodes: 1
   program: server
   server:
     command: nats-server --jetstream --store_dir /data
+    ready: {port: 4222}
     client: {ready: nats}
 network: {latency: 1ms..3ms}
-workload: {type: kafka, keys: 3, clients: 3, think: 20ms, start: 500ms}
-faults:
-  - {at: 2s, for: 200ms, crash: n1}
+workload: {type: kafka, keys: 3, clients: 3, think: 20ms}
+faults: [{at: 1500ms, for: 200ms, crash: n1}]
 expect: [safety]

@@ -2,7 +2,7 @@
 faultline: 1
 name: postgres-transactions
 description: Clients of PostgreSQL append to lists in serializable transactions.
-duration: 3s
+duration: 2s
 cluster:
   nodes: 1
   program: server
@@ -14,7 +14,8 @@ cluster:
     environment:
       PATH: /usr/lib/postgresql/17/bin:/usr/lib/postgresql/16/bin:/usr/lib/postgresql/15/bin:/usr/bin:/bin
       PGDATA: /data/db
+    ready: {command: pg_isready -h localhost}
     client: {ready: postgres, options: {isolation: serializable}}
 network: {latency: 500us}
-workload: {type: list-append, clients: 8, rate: 500/s, start: 1s}
+workload: {type: list-append, clients: 8, rate: 500/s}
 expect: [safety, strict_serializable]

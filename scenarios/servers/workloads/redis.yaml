@@ -2,15 +2,15 @@
 faultline: 1
 name: redis-queue
 description: A queue in Redis, which syncs each write, survives a loss of power.
-duration: 5s
+duration: 4500ms
 cluster:
   nodes: 1
   program: server
   server:
     command: redis-server --protected-mode no --appendonly yes --appendfsync always
+    ready: {line: Ready to accept}
     client: {ready: redis}
 network: {latency: 1ms..3ms}
-workload: {type: queue, clients: 3, think: 10ms, start: 500ms}
-faults:
-  - {at: 2s, for: 200ms, power: n1}
+workload: {type: queue, clients: 3, think: 10ms}
+faults: [{at: 1500ms, for: 200ms, power: n1}]
 expect: [safety]

@@ -2,7 +2,7 @@
 faultline: 1
 name: zookeeper-set
 description: Clients add to a set in ZooKeeper, whose server crashes.
-duration: 9s
+duration: 7s
 cluster:
   nodes: 1
   program: server
@@ -10,9 +10,9 @@ cluster:
     command: >-
       java -Xmx128m -XX:TieredStopAtLevel=1 -Dzookeeper.admin.enableServer=false
       -cp /usr/share/java/slf4j-simple.jar:/usr/share/java/zookeeper.jar org.apache.zookeeper.server.ZooKeeperServerMain 2181 /data 500
+    ready: {line: "Snapshot taken|RequestThrottler|PrepRequestProcessor.*started", port: 2181}
     client: {ready: zookeeper}
 network: {latency: 1ms..3ms}
-workload: {type: set-full, stale_reads: forbidden, clients: 3, think: 50ms, start: 2s}
-faults:
-  - {at: 4s, for: 200ms, crash: n1}
+workload: {type: set-full, stale_reads: forbidden, clients: 3, think: 50ms}
+faults: [{at: 2s, for: 200ms, crash: n1}]
 expect: [safety]

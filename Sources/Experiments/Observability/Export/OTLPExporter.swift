@@ -1,6 +1,9 @@
 import FaultlineCompression
 import FaultlineExperiments
+import FaultlineHistories
+import FaultlineNode
 import FaultlinePrimitives
+import FaultlineSystem
 import FaultlineTelemetry
 import Foundation
 
@@ -36,6 +39,8 @@ package struct OTLPExporter: Sendable {
   /// Of several with the same name, the last one is sent.
   package var headers: Headers = []
   package var compresses = true
+  /// Whether `curl` posts protobuf. Some receivers take nothing else.
+  package var usesProtobuf = false
   /// The time limits for one request, and for all attempts to send one batch.
   package var timeout = Nanoseconds.seconds(10)
   package var retriesFor = Nanoseconds.seconds(60)
@@ -43,7 +48,7 @@ package struct OTLPExporter: Sendable {
   /// - Parameter endpoint: the URL to which `/v1/traces` and `/v1/metrics` are appended.
   package init(endpoint: String, transport: Transport? = nil, isInterrupted: @escaping @Sendable () -> Bool) {
     self.isInterrupted = isInterrupted
-    self.transport = transport ?? { try $2.post($0, to: "\($2.endpoint)/v1/\($1.rawValue)") }
+    self.transport = transport ?? { try $2.post($0, $1) }
     self.endpoint = endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint
   }
 
@@ -74,37 +79,45 @@ package struct OTLPExporter: Sendable {
     }
   }
 
-  private func post(_ json: [UInt8], to url: String) throws -> Attempt {
+  private func post(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> Attempt {
+    let (url, message) = ("\(endpoint)/v1/\(signal.rawValue)", signal == .traces ? OTLPMessage.traces : .metrics)
+    let plain = usesProtobuf ? message.encode(Value(line: String(decoding: json, as: UTF8.self)) ?? .null) : json
     let curl = try ExternalTool("curl", advice: "install it to send OTLP", isInterrupted: isInterrupted)
-    let body = compresses ? Gzip.compressed(json) : json
+    let body = compresses ? Gzip.compressed(plain) : plain
     // The headers are in a file, because other users can see a token among the arguments.
     let own: Headers = [
-      ("Content-Type", "application/json"), ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
+      ("Content-Type", usesProtobuf ? "application/x-protobuf" : "application/json"),
+      ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
     ]
     let lines = Dictionary((own + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
     }.joined()
-    let (exit, output) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { folder in
+    let (exit, output, answer) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { folder in
       [
-        "--disable", "--silent", "--show-error", "--include", "--suppress-connect-headers", "--globoff",
+        "--disable", "--silent", "--show-error", "--dump-header", "-", "--output", "\(folder)/result",
+        "--suppress-connect-headers", "--globoff",
         "--compressed",
         "--user-agent", "faultline", "--max-time", "\(timeout.seconds)", "--max-filesize", "4M", "--write-out",
         "\n",
         "--header", "@\(folder)/headers", "--data-binary", "@\(folder)/body", "--url", url,
       ]
     }
-    guard exit != 0 else { return Self.read(response: output) }
+    guard exit != 0 else { return read(head: output, body: answer) }
     let reason = output.firstMatch(of: /curl: \(\d+\) (.*)/)?.output.1 ?? "curl failed"
     return .failed(String(reason), isTemporary: Self.retryableExits.contains(exit))
   }
 
-  private static func read(response: String) -> Attempt {
-    let parts = response.split(separator: "\r\n\r\n", maxSplits: 1, omittingEmptySubsequences: false)
-    let (head, body) = (parts[0], parts.dropFirst().joined().trimmingCharacters(in: .whitespacesAndNewlines))
-    let status = head.firstMatch(of: /\s(\d{3})/).flatMap { Int($0.output.1) } ?? 0
-    if (100..<200).contains(status) { return read(response: parts.dropFirst().joined()) }
-    return read(
-      status: status, retryAfter: head.firstMatch(of: /(?im)^retry-after: *(.+)/).map { String($0.output.1) }, body)
+  private func read(head: String, body: [UInt8]) -> Attempt {
+    // Provisional responses may come first.
+    let status = head.matches(of: /(?m)^HTTP\S* (\d{3})/).last.flatMap { Int($0.output.1) } ?? 0
+    let retryAfter = head.firstMatch(of: /(?im)^retry-after: *(.+)/).map { String($0.output.1) }
+    let decoded = usesProtobuf && status < 300 ? OTLPMessage.response.decode(body[...])?.json : nil
+    let text = decoded ?? String(decoding: body, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
+    let attempt = Self.read(status: status, retryAfter: retryAfter, text)
+    guard !usesProtobuf, [400, 415].contains(status), case .failed(let reason, _, _) = attempt else {
+      return attempt
+    }
+    return .failed("\(reason); if it takes no JSON, use --encoding protobuf", isTemporary: false)
   }
 
   /// Interprets an HTTP response whose body is JSON or text.

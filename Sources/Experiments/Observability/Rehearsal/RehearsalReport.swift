@@ -36,6 +36,8 @@ package struct RehearsalReport: Encodable {
     let false_in: [String]
     /// Why it could not be judged; nil if it could.
     let not_judged: String?
+
+    var counts: Bool { not_judged == nil || incidents > 0 || !false_in.isEmpty }
   }
 
   private let runs: Int
@@ -49,10 +51,6 @@ package struct RehearsalReport: Encodable {
   package init(_ scenarios: [(name: String, runs: [RehearsedRun])], _ rules: RuleSet) {
     let all = scenarios.flatMap(\.runs)
     (runs, faults_without_effect) = (all.count, all.reduce(0) { $0 + $1.idleFaults })
-    for (scenario, runs) in scenarios {
-      let byFault = Dictionary(grouping: runs.flatMap(\.incidents), by: \.fault).sorted { $0.key < $1.key }
-      faults += byFault.map { Self.fault($0.value, of: scenario, rules) }
-    }
     alerts = rules.alerts.map { rule in
       let delays = all.flatMap(\.incidents).compactMap { $0.delays[rule] }
       let falseRuns = all.count { $0.falseAlerts.contains(rule) }
@@ -61,6 +59,11 @@ package struct RehearsalReport: Encodable {
         false_share: .share(falseRuns, of: all.count),
         false_in: scenarios.filter { $0.runs.contains { $0.falseAlerts.contains(rule) } }.map(\.name),
         not_judged: Self.obstacle(to: rule, rules, all, hasFired: delays.count + falseRuns > 0))
+    }
+    // Without any alert that could have fired, no incident was missed.
+    for (scenario, runs) in scenarios where alerts.contains(where: \.counts) {
+      let byFault = Dictionary(grouping: runs.flatMap(\.incidents), by: \.fault).sorted { $0.key < $1.key }
+      faults += byFault.map { Self.fault($0.value, of: scenario, rules) }
     }
   }
 
@@ -86,9 +89,9 @@ package struct RehearsalReport: Encodable {
   }
 
   private static func obstacle(to rule: Int, _ rules: RuleSet, _ runs: [RehearsedRun], hasFired: Bool) -> String? {
-    let (expressions, known) = (
-      rules.closure(of: rule).map(\.expression), Metric.allCases.flatMap(\.seriesNames) + ["up"] + rules.ownNames
-    )
+    let expressions = rules.closure(of: rule).map(\.expression)
+    let known =
+      Metric.allCases.flatMap(\.seriesNames) + ["up"] + rules.ownNames + Set(runs.flatMap(\.scraped)).sorted()
     let selectors = expressions.flatMap(\.selectors)
     if let name = selectors.map(\.metric).first(where: { !$0.isEmpty && !known.contains($0) }) {
       return "the metric \(name) does not exist" + suggestion(for: name, among: known)
@@ -103,6 +106,7 @@ package struct RehearsalReport: Encodable {
     }
     if let window = expressions.flatMap(\.windows).min(), runs.allSatisfy({ window <= $0.interval }) {
       return "its window of \(Units.text(window)) has too few samples; set a shorter telemetry.interval"
+        + (runs.allSatisfy(\.scraped.isEmpty) ? "" : " and metrics.every")
     }
     // An alert that never fired has no series, and neither may a recording rule with a condition.
     let required = selectors.filter { !$0.metric.hasPrefix("ALERTS") && !rules.ownNames.contains($0.text) }
@@ -132,7 +136,7 @@ package struct RehearsalReport: Encodable {
         "\($0.missed_harmful)",
       ]
     }
-    let judged = alerts.filter { $0.not_judged == nil || $0.incidents > 0 || !$0.false_in.isEmpty }.map { alert in
+    let judged = alerts.filter(\.counts).map { alert in
       let more = alert.false_in.count > 3 ? " and \(alert.false_in.count - 3) more" : ""
       return [
         alert.alert, "\(alert.incidents)", alert.median_delay_ns.map(Self.time) ?? "",
@@ -144,7 +148,8 @@ package struct RehearsalReport: Encodable {
       section(
         "Faults that fired alerts", ["scenario", "fault", "alert", "of incidents", "median delay"], responses),
       section(
-        "Incidents without an alert", ["scenario", "fault", "incidents", "share", "with failed operations"], misses),
+        "Incidents without an alert" + (judged.count < alerts.count ? " that could be judged" : ""),
+        ["scenario", "fault", "incidents", "share", "with failed operations"], misses),
       section(
         "Alerts", ["alert", "incidents", "median delay", "runs with a false alert", "their scenarios"], judged),
       section(
@@ -156,8 +161,12 @@ package struct RehearsalReport: Encodable {
 
   private var conclusion: String {
     func sum(_ count: (Fault) -> Int) -> UInt64 { UInt64(faults.map(count).reduce(0, +)) }
+    let unjudged = alerts.count { !$0.counts }
+    guard unjudged == 0 || unjudged < alerts.count else {
+      return "No alert could be judged, so nothing is known about the incidents.\n"
+    }
     let misses =
-      "No alert fired for \(HumanFormat.count(sum(\.missed))) of them; \(HumanFormat.count(sum(\.missed_harmful))) of those had failed operations."
+      "No alert \(unjudged > 0 ? "that could be judged " : "")fired for \(HumanFormat.count(sum(\.missed))) of them; \(HumanFormat.count(sum(\.missed_harmful))) of those had failed operations."
     var lines = [
       "\(HumanFormat.count(UInt64(runs), "run")) had \(HumanFormat.count(sum(\.incidents), "incident"))."
     ]

@@ -33,6 +33,9 @@ package struct RehearsedRun: Sendable {
   let matched: Set<String>
   /// The names of the metrics that had more series than the limit.
   let overflowed: [String]
+  /// The names of the servers' own metrics.
+  let scraped: Set<String>
+  /// The longest time between two samples.
   let interval: Nanoseconds
   let duration: Nanoseconds
 
@@ -45,7 +48,9 @@ package struct RehearsedRun: Sendable {
     _ recording: Recording, until end: Instant, _ evaluation: RuleEngine.Evaluation, _ rules: RuleSet,
     every interval: Nanoseconds, rerun: ([Int]) throws -> RuleEngine.Evaluation
   ) throws {
+    let interval = recording.exported.targets.values.reduce(interval) { max($0, $1.interval) }
     (matched, self.interval, duration) = (evaluation.matched, interval, end - .zero)
+    scraped = Set(recording.exported.series.map(\.name))
     overflowed = recording.metrics.series.filter { $0.labels == nil }.flatMap {
       $0.metric.seriesNames + ($0.metric == .processUp ? ["up"] : [])
     }

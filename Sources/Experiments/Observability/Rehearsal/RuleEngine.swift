@@ -53,7 +53,9 @@ package struct RuleEngine: Sendable {
     // The series of a run exist from its beginning, and those of rules at any time.
     let end = steps.last ?? .zero
     let searches = selectors.map { selector -> (String, Nanoseconds) in
-      guard rules.ownNames.contains(selector.metric) else { return ("count(\(selector.text))", .zero) }
+      guard rules.ownNames.contains(selector.metric) || !source.recording.exported.series.isEmpty else {
+        return ("count(\(selector.text))", .zero)
+      }
       return ("count(last_over_time(\(selector.text)[\((end + interval).promQL)]))", end)
     }
     let queries = steps.map { (firing, $0) } + searches
@@ -62,7 +64,7 @@ package struct RuleEngine: Sendable {
       text:
         "rule_files: [rules.yml]\nevaluation_interval: \(interval.promQL)\ntests:\n- interval: \(interval.promQL)\n  input_series:\n"
     )
-    writeSeries(of: source, samples: steps.count, into: &test)
+    writeSeries(of: source, at: steps, into: &test)
     test.append("  promql_expr_test:\n")
     for (query, time) in queries {
       test.append(text: "  - {expr: \(Spelling.quoted(query + " or vector(0)")), eval_time: \(time.promQL)}\n")
@@ -83,16 +85,23 @@ package struct RuleEngine: Sendable {
 
   /// Writes the series that the rules ask for, as Prometheus would have scraped them: a process that is down or paused does
   /// not answer, so that `up` is 0 and its own series are stale.
-  private func writeSeries(of source: TelemetrySource, samples: Int, into text: inout TextBytes) {
+  private func writeSeries(of source: TelemetrySource, at steps: [Nanoseconds], into text: inout TextBytes) {
     let names = Set(selectors.map(\.metric))
     func write(_ name: String, _ labels: String, _ value: (Int, inout TextBytes) -> Void) {
       guard names.contains(name) || names.contains("") else { return }
       text.append(text: "  - series: \(Spelling.quoted("\(name){\(labels)}"))\n    values:")
-      for sample in 0..<samples {
+      for sample in steps.indices {
         text.append(" ")
         value(sample, &text)
       }
       text.append("\n")
+    }
+    let exported = source.recording.exported
+    for series in exported.series {
+      write(series.name, TelemetrySource.text(of: source.labels(of: series))) { sample, text in
+        text.append(
+          text: exported.value(of: series, at: .zero + steps[sample]).map(OpenMetricsText.text) ?? "stale")
+      }
     }
     let all = source.recording.metrics.sorted
     var answers: [Int: [Bool]] = [:]
@@ -100,6 +109,8 @@ package struct RuleEngine: Sendable {
       guard let process = up.process else { continue }
       let values = zip(up.values, paused.values).map { $0 > $1 }
       answers[process] = values
+      // Rules about `up` mean the server, if that is scraped.
+      guard exported.targets.isEmpty else { continue }
       write("up", source.labelText(of: up)) { $1.append(values[$0] ? "1" : "0") }
     }
     for series in all {

@@ -26,6 +26,8 @@ class Client:
     """One connection to the node `server`. `options` has those of the scenario."""
 
     is_in_transaction = False
+    # The W3C trace context of the current operation, if a server exports traces.
+    traceparent = None
 
     def __init__(self, server, options):
         self.server, self.options = server, options
@@ -138,8 +140,9 @@ class Client:
             # The offsets before the one that has failed are committed.
             raise OSError(describe(error)) from error
 
-    def perform(self, workload, f, key=None, value=None, expected=None, **_):
+    def perform(self, workload, f, key=None, value=None, expected=None, traceparent=None, **_):
         """Returns the result of an operation."""
+        self.traceparent = traceparent
         if workload in ("register", "lin-kv"):
             if f == "cas":
                 return self.cas(key, None if expected is None else str(expected), str(value))

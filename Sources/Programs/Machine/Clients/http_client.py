@@ -15,7 +15,8 @@ class HTTPClient(Client):
         return isinstance(error, ConnectionRefusedError)
 
     def request(self, method, key, body=None):
-        self.connection.request(method, self.options.get("path", "/") + key, body)
+        headers = {"traceparent": self.traceparent} if self.traceparent else {}
+        self.connection.request(method, self.options.get("path", "/") + key, body, headers)
         response = self.connection.getresponse()
         text = response.read().decode().strip()
         if response.status == 404 and method != "PUT":

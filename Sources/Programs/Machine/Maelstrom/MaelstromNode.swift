@@ -51,7 +51,10 @@ final class MaelstromNode: HostRole {
   func advance(on host: MachineHost) throws {
     guard let process else { return try start(on: host) }
     let errors = process.takeErrors()
-    for line in errors { try host.log(line) }
+    for line in errors {
+      try host.log(line)
+      host.takeAssertion(in: line)
+    }
     let lines = process.takeLines()
     guard lines.count <= Self.mostMessages else {
       let type = (try? Value(json: lines[lines.count / 2]))?["body"]?["type"]?.text ?? ""

@@ -12,6 +12,8 @@ final class CommandClient: HostRole {
     let command: OperationCommand
     let process: any HostedProcess
     let deadline: Instant
+    /// nil unless the client has chosen it.
+    let server: String?
     var output: [String] = []
     var errors: [String] = []
   }
@@ -19,18 +21,19 @@ final class CommandClient: HostRole {
   /// Each operation is a real process.
   private static let mostCalls = 100
 
-  private let settings: ServerSettings
+  private let settings: ClientSetup
   private let timeout: Nanoseconds
   private let readsLists: Bool
   /// In the order of their deadlines.
   private var calls: [Call] = []
 
-  init(_ settings: ServerSettings, _ workload: Scenario.WorkloadPlan) {
+  init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan) {
     self.settings = settings
     timeout = workload.timeout
     readsLists = workload.operations.base.functions.contains { $0 == .append || $0 == .add }
   }
 
+  var program: ServerSettings.Program? { settings.program }
   var deadline: Instant { calls.first?.deadline ?? .never }
 
   func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) throws {
@@ -43,14 +46,27 @@ final class CommandClient: HostRole {
         "was to run another command; give the workload more clients, a lower rate or a shorter timeout")
     }
     // The absence of a key is an empty text.
-    let values = Dictionary(uniqueKeysWithValues: operation.arguments.map { ("\($0)", $1 == .null ? "" : "\($1)") })
+    var values = Dictionary(uniqueKeysWithValues: operation.arguments.map { ("\($0)", $1 == .null ? "" : "\($1)") })
+    let choosesServer = operation.server == nil && command.namesServer
+    let server = choosesServer ? settings.server(for: request, choice: avalanche(request.rawValue), on: host) : nil
+    values["server"] = server ?? operation.server
+    values["traceparent"] = TraceReceiver.context(of: request)
+    var program = settings.program
+    if settings.passesContext { program.environment["TRACEPARENT"] = values["traceparent"] }
     try host.log("[\(request.rawValue)] $ \(host.expand(command.command.line, values))")
-    let process = try settings.program.launch(
+    let process = try program.launch(
       command.command, number: request.rawValue, values, mergesOutput: false, on: host)
+    let deadline = host.clock + timeout
     calls.append(
       Call(
-        request: request, operation: operation, command: command, process: process, deadline: host.clock + timeout)
-    )
+        request: request, operation: operation, command: command, process: process, deadline: deadline,
+        server: server))
+  }
+
+  private func end(_ call: Call, with outcome: Outcome, on host: MachineHost) {
+    var outcome = outcome
+    outcome.server = call.server
+    host.effects.append(.reply(call.request, outcome))
   }
 
   func advance(on host: MachineHost) throws {
@@ -58,8 +74,8 @@ final class CommandClient: HostRole {
       let output = call.process.takeText()
       let errors = call.process.takeErrors()
       for line in output + errors { try host.log("[\(call.request.rawValue)] \(line)") }
-      call.output += output
-      call.errors += errors
+      call.output += output.filter { !host.takeAssertion(in: $0) }
+      call.errors += errors.filter { !host.takeAssertion(in: $0) }
       if let end = call.process.end {
         // A shell exits with 127 if it does not find a program.
         if end.limit != nil || end == .exited(127) {
@@ -67,10 +83,10 @@ final class CommandClient: HostRole {
         }
         let outcome = try call.command.outcome(
           of: call.operation, end, call.output, call.errors, readsLists: readsLists)
-        host.effects.append(.reply(call.request, outcome))
+        self.end(call, with: outcome, on: host)
       } else if call.deadline <= host.clock {
         try host.log("[\(call.request.rawValue)] (killed at the timeout)")
-        host.effects.append(.reply(call.request, .unknown("timeout")))
+        end(call, with: .unknown("timeout"), on: host)
       } else {
         calls.append(call)
       }

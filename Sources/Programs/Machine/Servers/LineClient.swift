@@ -20,29 +20,32 @@ final class LineClient: HostRole {
     /// Until it is sent, when it fails for having waited too long. A final read waits as long as it takes.
     var deadline: Instant
     var argument: Value?
+    var server = ""
     var attempts = 0
   }
 
   /// A final read often finds a connection that a fault has broken.
   private static let attemptsOfFinalRead = 3
 
-  private let settings: ServerSettings
+  private let settings: ClientSetup
   private let plan: Scenario.WorkloadPlan
-  /// The server that it asks, except in final reads.
-  private let server: String
   private var memory: ClientMemory
   private var process: (any HostedProcess)?
   private var starts: UInt64 = 0
   private var current: Call?
   private var waiting: ArraySlice<Call> = []
 
-  /// - Parameter number: that of the client, from 0.
-  init(_ settings: ServerSettings, _ plan: Scenario.WorkloadPlan, number: Int) {
-    let servers = settings.client.servers ?? settings.nodes
+  init(_ settings: ClientSetup, _ plan: Scenario.WorkloadPlan) {
     self.settings = settings
     self.plan = plan
-    server = servers[number % servers.count]
     memory = ClientMemory(plan.operations.base)
+  }
+
+  var program: ServerSettings.Program? { settings.program }
+
+  /// It keeps to one server, except in final reads.
+  private func server(for request: RequestID, on host: MachineHost) -> String {
+    settings.server(for: request, choice: UInt64(settings.number), on: host)
   }
 
   /// The program starts a little before its first operation, so that connecting delays none. Leaving operations out then does not
@@ -77,6 +80,7 @@ final class LineClient: HostRole {
 
   private func start(on host: MachineHost) throws {
     var (program, command) = (settings.program, settings.client.command ?? .list([]))
+    let server = server(for: RequestID(0), on: host)
     program.environment.merge(["PYTHONPATH": MachineImage.workingFolder, "FAULTLINE_SERVER": server]) { own, _ in
       own
     }
@@ -98,12 +102,14 @@ final class LineClient: HostRole {
     call.argument = memory.argument(of: operation)
     call.deadline = host.clock + plan.timeout
     call.attempts += 1
+    call.server = operation.server ?? server(for: call.request, on: host)
     current = call
     let readsList = operation.function == .get && workload.functions.contains { $0 == .append || $0 == .add }
     var line: [String: Value] = [
       "workload": .text(workload.name), "f": .text(readsList ? "get_list" : "\(operation.name)"),
-      "server": .text(operation.server ?? server),
+      "server": .text(call.server),
     ]
+    if settings.passesContext { line["traceparent"] = .text(TraceReceiver.context(of: call.request)) }
     line["key"] = operation.key
     line["value"] = call.argument ?? operation.value
     line["expected"] = operation.expected
@@ -114,11 +120,7 @@ final class LineClient: HostRole {
 
   private func takeOutput(on host: MachineHost) throws {
     guard let process else { return }
-    for line in process.takeText() {
-      try host.log(line)
-      guard line.hasPrefix("{") else { continue }
-      let json = Value(line: line)
-      try ClientAssertion.check(json)
+    try host.readClient(process) { line, json in
       guard let current, let json, let kind = json["type"]?.text.flatMap(OutcomeKind.init) else {
         let expected =
           current == nil
@@ -131,10 +133,7 @@ final class LineClient: HostRole {
         : Outcome(kind, error: json["error"]?.description)
       end(with: outcome, on: host)
     }
-    let errors = process.takeErrors()
-    for line in errors { try host.log("(standard error) \(line)") }
     guard let end = process.end else { return }
-    try ClientAssertion.check(lastError: errors.last)
     let failure = host.failure(after: end, of: process)
     guard let ready = settings.client.ready else { throw failure }
     throw ProcessFailure(
@@ -158,7 +157,7 @@ final class LineClient: HostRole {
   private func end(with outcome: Outcome, on host: MachineHost) {
     guard var call = exchange(&current, with: nil) else { return }
     var outcome = outcome
-    outcome.server = call.operation.server ?? server
+    outcome.server = call.server
     outcome.argument = call.argument
     memory.remember(call.operation, outcome)
     let mayRepeat = outcome.kind == .fail || outcome.kind == .info && call.operation.function != .drain
@@ -170,18 +169,31 @@ final class LineClient: HostRole {
   }
 }
 
-/// A client's own check that has failed.
-enum ClientAssertion {
-  /// Throws if the line is `{"type": "violation", "error": "…"}`.
-  static func check(_ line: Value?) throws {
-    guard line?["type"] == "violation" else { return }
-    throw ProcessFailure(violating: "client-assertion", "reported: \(line?["error"] ?? "an assertion has failed")")
-  }
-
-  /// Throws if these last words of a client that has ended are those of Python's or Node's `assert`.
-  static func check(lastError line: String?) throws {
-    guard let line, line.hasPrefix("AssertionError") else { return }
-    let message = line.drop { $0 != ":" }.dropFirst(2)
-    try check(.map(["type": "violation", "error": .text(message.isEmpty ? line : String(message))]))
+extension MachineHost {
+  /// Logs the output of a client that stays alive, and passes on each line that is meant as JSON and is no assertion.
+  ///
+  /// - Throws: if a check of the client's own has failed.
+  func readClient(_ process: any HostedProcess, _ take: (_ line: String, _ json: Value?) throws -> Void) throws {
+    func failure(_ words: String) -> ProcessFailure {
+      ProcessFailure(violating: "client-assertion", "reported: \(words)")
+    }
+    for line in process.takeText() {
+      try log(line)
+      guard line.hasPrefix("{"), !takeAssertion(in: line) else { continue }
+      let json = Value(line: line)
+      if json?["type"] == "violation" { throw failure("\(json?["error"] ?? "an assertion has failed")") }
+      try take(line, json)
+    }
+    let errors = process.takeErrors()
+    for line in errors {
+      try log("(standard error) \(line)")
+      takeAssertion(in: line)
+    }
+    // These are the last words after an `assert` of Python or Node.
+    guard let end = process.end, end != .exited(0), let last = errors.last, last.hasPrefix("AssertionError") else {
+      return
+    }
+    let message = last.drop { $0 != ":" }.dropFirst(2)
+    throw failure(message.isEmpty ? last : String(message))
   }
 }

@@ -23,6 +23,8 @@ struct OperationCommand: Hashable, Sendable {
   /// A `get` has found no key, or a `cas` another value.
   var miss: TextPattern?
 
+  var namesServer: Bool { command.line.contains("${server}") }
+
   /// - Parameter readsLists: whether a `get` returns a list or a set.
   func outcome(of operation: Operation, _ end: ProcessEnd, _ output: [String], _ errors: [String], readsLists: Bool)
     throws

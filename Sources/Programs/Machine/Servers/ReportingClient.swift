@@ -20,14 +20,16 @@ final class ReportingClient: HostRole {
     "read": .get, "write": .put, "cas": .cas, "delete": .delete, "append": .append, "txn": .listTransaction,
   ]
 
-  private let settings: ServerSettings
+  private let settings: ClientSetup
   private let stop: Instant
   private var process: (any HostedProcess)?
   private(set) var deadline: Instant
   /// The operations without an outcome, by the client's own name for the thread that waits for each.
   private var open: [Value?: (request: RequestID, function: Function)] = [:]
 
-  init(_ settings: ServerSettings, _ workload: Scenario.WorkloadPlan) {
+  var program: ServerSettings.Program? { settings.program }
+
+  init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan) {
     self.settings = settings
     stop = workload.stop
     deadline = workload.start
@@ -46,20 +48,13 @@ final class ReportingClient: HostRole {
       }
     }
     guard let process else { return }
-    for line in process.takeText() {
-      try host.log(line)
-      guard line.hasPrefix("{") else { continue }
-      let json = Value(line: line)
-      try ClientAssertion.check(json)
-      do { try take(json, on: host) } catch {
+    try host.readClient(process) { line, json in
+      do throws(Unexpected) { try take(json, on: host) } catch {
         throw ProcessFailure(
           violating: "history-is-valid", "wrote '\(line.prefix(200))'; expected \(error.expected)")
       }
     }
-    let errors = process.takeErrors()
-    for line in errors { try host.log("(standard error) \(line)") }
     guard let end = process.end, end != .exited(0) else { return }
-    try ClientAssertion.check(lastError: errors.last)
     throw host.failure(after: end, of: process)
   }
 

@@ -1,4 +1,6 @@
 import FaultlineLanguage
+import FaultlineProcesses
+import FaultlineWorld
 
 /// A command in a scenario. It may contain placeholders such as `${name}`.
 enum ServerCommand: Hashable, Sendable {
@@ -22,6 +24,13 @@ enum ServerCommand: Hashable, Sendable {
     }
   }
 
+  func mapTexts(_ change: (String) -> String) -> ServerCommand {
+    switch self {
+    case .text(let text): .text(change(text))
+    case .list(let words): .list(words.map(change))
+    }
+  }
+
   /// The command on one line, for the log.
   var line: String {
     let words = if case .text(let text) = self { [text] } else { words }
@@ -29,7 +38,38 @@ enum ServerCommand: Hashable, Sendable {
   }
 }
 
+/// A placeholder for a list of nodes: `${peers|%name=http://%ip:2380|,}`.
+struct NodeList {
+  /// These select nodes besides the names of roles: all, those of the host's own role, and the same without the host.
+  static let words = ["nodes", "peers", "others"]
+
+  let group: String
+  let format: String
+  let separator: String
+}
+
 extension String {
+  /// Replaces each list for which `value` returns a text. Braces in its format must be balanced.
+  func replacingLists(_ value: (NodeList) -> String?) -> String {
+    guard let start = firstRange(of: "${") else { return self }
+    let rest = self[start.upperBound...]
+    let group = rest.prefix { $0.isLowercase || $0.isNumber || $0 == "-" }
+    var depth = 1
+    let end = rest.firstIndex { character in
+      depth += character == "{" ? 1 : character == "}" ? -1 : 0
+      return depth == 0
+    }
+    if let end, rest[group.endIndex] == "|" {
+      let parts = rest[group.endIndex..<end].dropFirst().split(
+        separator: "|", maxSplits: 1, omittingEmptySubsequences: false)
+      let separator = parts.count > 1 ? parts[1].replacing("\\n", with: "\n") : ","
+      if let text = value(NodeList(group: String(group), format: String(parts[0]), separator: String(separator))) {
+        return self[..<start.lowerBound] + text + String(rest[end...].dropFirst()).replacingLists(value)
+      }
+    }
+    return self[..<start.upperBound] + String(rest).replacingLists(value)
+  }
+
   /// Replaces each `${name}` for which `value` returns a text. Names consist of small letters, digits, `-` and `.`, so that
   /// `${HOME}` and `${1}` are left to the shell.
   func replacingPlaceholders(_ value: (String) -> String?) -> String {
@@ -59,6 +99,19 @@ struct Placeholders: Sendable {
       if unknown == nil, !known.contains(name) { unknown = name }
       return nil
     }
+    let groups = NodeList.words + Hosts.roles(of: nodes)
+    var wrong: NodeList?
+    _ = text.replacingLists { list in
+      if !groups.contains(list.group) || !["%name", "%ip", "%number"].contains(where: list.format.contains) {
+        wrong = list
+      }
+      return nil
+    }
+    if let wrong {
+      throw field.error(
+        "found a list of \(quoted(wrong.group)) with the format \(quoted(wrong.format)); expected one of "
+          + "\(alternatives(groups)), with %name, %ip or %number in its format")
+    }
     guard let unknown else { return }
     throw field.error(
       "found the placeholder ${\(unknown)}; expected \(alternatives(Array(known.prefix(plain.count + 1))))"
@@ -69,6 +122,40 @@ struct Placeholders: Sendable {
     Format.texts.checked { texts, field throws(ScenarioError) in
       for (name, text) in texts.sorted(by: { $0.key < $1.key }) { try check(text, field.inner(name) ?? field) }
     }
+  }
+
+  /// Files in the working folder, with their texts.
+  var files: Format<[String: String]> {
+    texts.checked { files, field throws(ScenarioError) in
+      guard let name = files.keys.sorted().first(where: { $0.contains("/") || $0.allSatisfy { $0 == "." } }) else {
+        return
+      }
+      throw (field.inner(name) ?? field).keyError(
+        "found a path; expected the name of a file, which `setup` can move")
+    }
+  }
+
+  /// A regular expression with placeholders.
+  var pattern: Format<String> {
+    Format.text.checked { text, field throws(ScenarioError) in
+      try check(text, field)
+      guard TextPattern(text.replacingPlaceholders { _ in "x" }) == nil else { return }
+      _ = try Format<TextPattern>.pattern.read(field)
+    }
+  }
+
+  var commands: Format<[String: ServerCommand]> {
+    Format(
+      read: { field throws(ScenarioError) in
+        guard let entries = field.entries else { throw field.mismatch(expected: "a map of names and commands") }
+        var commands: [String: ServerCommand] = [:]
+        for (name, value) in entries { commands[name] = try command.read(value) }
+        return commands
+      },
+      write: {
+        Spelling.map($0.sorted { $0.key < $1.key }.map { (Spelling.quoted($0.key), command.write($0.value)) })
+      },
+      schema: ["type": "object", "additionalProperties": command.schema])
   }
 
   var command: Format<ServerCommand> {

@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlineProcesses
 import FaultlineSystem
 import FaultlineWorkloads
+import FaultlineWorld
 
 extension ServerSettings {
   package static func keys(_ nodes: [String]) -> Section<ServerSettings> {
@@ -10,7 +11,15 @@ extension ServerSettings {
       "Unmodified servers that talk over TCP and UDP, and their clients. See [servers.md](servers.md).",
       ServerSettings(nodes: nodes)
     ) {
-      Program.keys(nodes).keys.map { $0.within(\.program) }
+      Program.variantKeys(nodes).keys.map { $0.within(\.program) }
+      Key(
+        "init", \.initialization, Placeholders(nodes: nodes).command,
+        "A command that runs once on the first node, when all nodes are ready. That of a role runs when its own nodes are."
+      ).page("clusters.md#start")
+      Key("ready_within", \.readyWithin, .positiveDuration, "The time that the cluster has to become ready.")
+        .written { $0.readyWithin != ServerSettings(nodes: []).readyWithin }
+      Key("absent", \.absent, .nodes(nodes), "The nodes that are not there until an action starts them.")
+        .written { !$0.absent.isEmpty }.otherwise("none")
       Key("folder", \.folder, .folder, "The folder that all hosts can read as `/scenario`.").otherwise(
         "the folder of the scenario")
       Key(
@@ -19,10 +28,11 @@ extension ServerSettings {
       ).written { !$0.mounts.isEmpty }.otherwise("none")
       Key("limits", \.limits, MachineLimits.keys.format, MachineLimits.keys.explanation)
         .written { $0.limits != MachineLimits() }.listing(MachineLimits.keys)
-      Key("client", \.client, Client.keys(nodes).format, Client.keys(nodes).explanation)
-        .written { $0.client != Client() }.listing(Client.keys(nodes)).page("servers.md#clients")
-    } check: { settings, fields in
+      Program.clientKey(nodes).within(\.program)
+    } check: { settings, fields throws(ScenarioError) in
       if settings.folder.isEmpty { settings.folder = absolutePath(".", in: fields.place.folder) }
+      guard settings.absent.count == nodes.count, let absent = fields.optional("absent") else { return }
+      throw absent.error("all nodes are absent; expected at least one that is there")
     }
   }
 
@@ -31,12 +41,37 @@ extension ServerSettings {
       Program.keys([]).keys.map { $0.within(\.program) }
     }
   }
-  package static var variantKeys: Section<ServerSettings> { nodeKeys }
+  package static var variantKeys: Section<ServerSettings> {
+    Section("What runs on a node.", ServerSettings(nodes: [])) {
+      Program.variantKeys([]).keys.map { $0.within(\.program) }
+    }
+  }
 }
 
 extension ServerSettings.Program {
+  /// The keys of a role or of a single node.
   static func keys(_ nodes: [String]) -> Section<Self> {
+    Section("What runs on a node.", Self()) {
+      variantKeys(nodes).keys
+      Key(
+        "after", \.after, .names(Hosts.roles(of: nodes), "names of roles"), "The roles that start before this one.")
+      Key(
+        "init", \.initialization, Placeholders(nodes: nodes).command,
+        "A command that runs once on the first node of the role, when all of its nodes are ready.")
+      clientKey(nodes)
+    }
+  }
+
+  fileprivate static func clientKey(_ nodes: [String]) -> Key<Self> {
+    let keys = ServerSettings.Client.keys(nodes)
+    return Key("client", \.client, keys.format, keys.explanation)
+      .written { $0.client != ServerSettings.Client() }.listing(keys).page("servers.md#clients")
+  }
+
+  /// The keys that a variant can have too.
+  static func variantKeys(_ nodes: [String]) -> Section<Self> {
     let placeholders = Placeholders(nodes: nodes)
+    let (leadership, readiness) = (Leadership.keys(placeholders), Readiness.keys(placeholders))
     return Section("What runs on a node.", Self()) {
       Key(
         "command", \.command, placeholders.command,
@@ -46,7 +81,13 @@ extension ServerSettings.Program {
         "setup", \.setup, placeholders.command,
         "A command that runs before the server if the node's disk is empty. What it writes is durable.")
       Key(
-        "files", \.files, placeholders.texts.checked(checkNames),
+        "processes", \.processes, placeholders.commands,
+        "Further processes that start and stop with the server, by name: `{exporter: redis_exporter}`."
+      ).written { !$0.processes.isEmpty }.otherwise("none")
+      Key("ready", \.readiness, readiness.format, readiness.explanation).listing(readiness).otherwise("none")
+        .page("clusters.md#start")
+      Key(
+        "files", \.files, placeholders.files,
         "Files that are created in `/data` before `setup`, with their texts: `{server.conf: \"id ${number}\"}`. Those of a variant are written when a node starts it."
       ).otherwise("none")
       Key("environment", \.environment, placeholders.texts, "More environment variables, for servers and clients.")
@@ -60,19 +101,18 @@ extension ServerSettings.Program {
       )
       Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowance).otherwise("none")
         .written { !$0.allowedCrashes.isEmpty }
-      Key("leader", \.leader, Leadership.keys.format, Leadership.keys.explanation).listing(Leadership.keys)
+      Key("metrics", \.metrics, Metrics.keys.format, Metrics.keys.explanation).listing(Metrics.keys).otherwise(
+        "none"
+      )
+      .page("listening.md#metrics")
+      Key("traces", \.exportsTraces, .flag, "Whether the node has a receiver for OTLP/HTTP on port 4318.")
+        .written { $0.exportsTraces }.page("listening.md#traces")
+      Key("leader", \.leader, leadership.format, leadership.explanation).listing(leadership)
         .otherwise("none")
       Key(
         "highlight", \.highlight, .pattern,
         "A regular expression for lines of the output that the page shows among the causes of a failure.")
     }
-  }
-
-  @Sendable private static func checkNames(_ files: [String: String], _ field: Field) throws(ScenarioError) {
-    guard let name = files.keys.sorted().first(where: { $0.contains("/") || $0.allSatisfy { $0 == "." } }) else {
-      return
-    }
-    throw (field.inner(name) ?? field).keyError("found a path; expected the name of a file, which `setup` can move")
   }
 }
 
@@ -86,19 +126,63 @@ extension MachineLimits {
 }
 
 extension ServerSettings.Program.Leadership {
-  fileprivate static let keys = Section("The lines of a server's output by which faults find the `leader`.", Self())
-  {
-    Key(
-      "from", \.from, .pattern, "A regular expression for the line that a server writes when it becomes the leader."
-    ).required
-    Key("until", \.until, .pattern, "The same for the line that it writes when it no longer is.")
+  fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
+    Section("How faults find the `leader`: by the lines of a server's output, or by a command.", Self()) {
+      Key(
+        "from", \.from, placeholders.pattern,
+        "A regular expression for the line that a server writes when it becomes the leader, or for the output of `command`."
+      ).otherwise("required without `command`")
+      Key("until", \.until, placeholders.pattern, "The same for the line that it writes when it no longer is.")
+      Key(
+        "command", \.command, placeholders.command, "A command that runs on each node, and succeeds on the leader.")
+      Key("every", \.interval, .positiveDuration, "The pause between two runs of `command`.").written {
+        $0.command != nil
+      }
+    } check: { leader, fields throws(ScenarioError) in
+      if leader.command == nil { _ = try fields.required("from") }
+      guard let other = fields.optional(leader.command == nil ? "every" : "until") else { return }
+      throw other.keyError("`every` goes with `command`, and `until` with lines of the output; remove it")
+    }
+  }
+}
+
+extension ServerSettings.Program.Readiness {
+  fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
+    Section("When a server is ready. Workload, faults and `duration` count from when all are.", Self()) {
+      Key("port", \.port, .integer(1...65_535), "A port on which it has to listen.")
+      Key("line", \.line, placeholders.pattern, "A regular expression for a line that it has to write.")
+      Key(
+        "command", \.command, placeholders.command, "A command that runs on the node every 100ms until it succeeds."
+      )
+      Key("after_init", \.afterInit, placeholders.command, "The same, but only once all `init` commands have run.")
+    } check: { readiness, fields throws(ScenarioError) in
+      if readiness == Self() { _ = try fields.exactlyOne(of: ["port", "line", "command", "after_init"]) }
+    }
+  }
+}
+
+extension ServerSettings.Program.Metrics {
+  fileprivate static let keys = Section(
+    "Where the server has its own metrics, in the text format of Prometheus.", Self()
+  ) {
+    Key("port", \.port, .integer(1...65_535), "The port for HTTP.").required
+    Key("path", \.path, .text, "The path.")
+    Key("every", \.interval, .duration(.milliseconds(10) ... .seconds(86_400)), "The time between two scrapes.")
+    Key("job", \.job, .text, "The label `job` of its series.").otherwise("the name of the role")
+  } check: { metrics, fields throws(ScenarioError) in
+    guard !metrics.path.hasPrefix("/") || metrics.path.contains(where: \.isWhitespace) else { return }
+    throw try fields.required("path").mismatch(expected: "a path such as /metrics")
   }
 }
 
 extension ServerSettings.Client {
   fileprivate static func keys(_ nodes: [String]) -> Section<Self> {
     Section("What the clients of the `workload` run.", Self()) {
-      Key("servers", \.servers, .names(nodes), "The nodes that clients ask.").otherwise("all")
+      Key(
+        "servers", \.servers,
+        .names(nodes + Hosts.roles(of: nodes).filter { !nodes.contains($0) }, "names of nodes"),
+        "The nodes or roles that clients ask."
+      ).otherwise("all, or those of the client's role")
       Key("ready", \.ready, .word, "A client that comes with Faultline, such as `etcd`, `postgres` or `redis`.")
         .page("clients.md")
       Key("options", \.options, .texts, "The options of a client that stays alive: `{isolation: read committed}`.")
@@ -140,7 +224,7 @@ extension OperationCommand {
     let arguments = ["key", "value", "expected"].filter { what.contains("${\($0)}") }
     return Section("The command that \(what).", Self()) {
       Key(
-        "command", \.command, Placeholders(nodes: nodes, more: ["server"] + arguments).command,
+        "command", \.command, Placeholders(nodes: nodes, more: ["server"] + arguments + ["traceparent"]).command,
         "The command."
       ).required
       Key(
@@ -170,8 +254,8 @@ extension Format<String> {
 }
 
 extension Format<[String]> {
-  fileprivate static func names(_ nodes: [String]) -> Format {
-    list("names of nodes") { field throws(ScenarioError) in try field.word(of: nodes) }
+  fileprivate static func names(_ names: [String], _ expected: String) -> Format {
+    list(expected) { field throws(ScenarioError) in try field.word(of: names) }
   }
 
   static let mounts = list("absolute paths") { field throws(ScenarioError) in

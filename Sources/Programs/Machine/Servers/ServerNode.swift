@@ -1,46 +1,134 @@
+import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineWorld
 
-/// Sets up the disk of a node if it is empty, and then runs the server.
+/// Sets up the disk of a node if it is empty, and then runs the server, until an action stops it.
 final class ServerNode: HostRole {
-  private let program: ServerSettings.Program
-  private var process: (any HostedProcess)?
-  /// When the server has logged that it leads; nil if it does not.
+  private enum Phase: Equatable {
+    case new, settingUp, running
+    case stopping(killsAt: Instant)
+    case stopped
+  }
+
+  /// A check that hangs has failed.
+  private static let checkTimeout = Nanoseconds.seconds(5)
+  private static let timeToEnd = Nanoseconds.seconds(10)
+
+  private let settings: ServerSettings.Program
+  private var phase = Phase.new
+  /// The setup command, or the server followed by the further processes with their names.
+  private var processes: [(name: String?, process: any HostedProcess)] = []
+  /// The last signal that has asked a process to end, by the name of the process.
+  private var requestsToEnd: [String?: (signal: Int32, at: Instant)] = [:]
+
+  // What the server still has to pass to be ready.
+  private var awaitedPort: UInt16?
+  private var awaitedLine: TextPattern?
+  private var check: Job?
+  private var lateCheck: Job?
+  private var lastFailure: String?
+
+  private var leaderLines: (from: TextPattern?, until: TextPattern?)
+  private var leaderCheck: Job?
+  /// When the server has last claimed to lead; nil if it does not.
   private var leadsSince: Instant?
   private(set) var deadline = Instant.zero
 
-  init(_ program: ServerSettings.Program) { self.program = program }
+  init(_ program: ServerSettings.Program) { settings = program }
+
+  var program: ServerSettings.Program? { settings }
 
   /// If two servers claim to lead, the later claim counts.
   var status: Status {
     Status(
-      tags: program.leader == nil ? 0 : leadsSince == nil ? 2 : 1,
+      tags: settings.leader == nil || phase == .stopped ? 0 : leadsSince == nil ? 2 : 1,
       epoch: UInt64(clamping: leadsSince?.nanoseconds ?? 0))
   }
 
+  func service(on host: MachineHost) -> Service {
+    switch phase {
+    case .new, .settingUp: .starting
+    case .running: passesFirstChecks && (lateCheck == nil || !host.life.isInitialized) ? .ready : .starting
+    case .stopping: .stopping
+    case .stopped: .stopped
+    }
+  }
+
+  private var passesFirstChecks: Bool { awaitedPort == nil && awaitedLine == nil && check == nil }
+
+  /// Why the server is not ready; nil if it is.
+  func obstacle(on host: MachineHost) -> String? {
+    guard service(on: host) == .starting else { return nil }
+    guard phase == .running else { return "the setup command was still running" }
+    if let awaitedPort { return "nothing listened on port \(awaitedPort)" }
+    if awaitedLine != nil { return "no line matched \(quoted(settings.readiness?.line ?? ""))" }
+    return lastFailure.map { "the check \($0)" } ?? "the check had not ended"
+  }
+
   func advance(on host: MachineHost) throws {
-    if exchange(&deadline, with: .never) != .never { try host.isSetUp ? startServer(on: host) : setUp(host) }
-    guard let process else { return }
+    deadline = .never
+    if let stop = host.faults.stop { begin(stop, on: host) }
+    if phase == .new { try host.isSetUp ? startServer(on: host) : setUp(host) }
+    for place in processes.indices.reversed() { try follow(place, on: host) }
+    if phase == .running { try runChecks(on: host) }
+    guard case .stopping(let killsAt) = phase else { return }
+    deadline = processes.isEmpty || killsAt <= host.clock ? .never : killsAt
+    guard deadline == .never else { return }
+    if !processes.isEmpty {
+      host.observer.news.append(.killed)
+      host.note("the server has not stopped in time, and is killed")
+    }
+    (processes, phase, leadsSince) = ([], .stopped, nil)
+  }
+
+  private func follow(_ place: Int, on host: MachineHost) throws {
+    let (name, process) = processes[place]
     let lines = process.takeText()
     for line in lines {
-      try host.log(line, isHighlighted: program.highlight?.find(in: line) != nil)
-      if program.leader?.from?.find(in: line) != nil, host.isSetUp { leadsSince = host.clock }
-      if program.leader?.until?.find(in: line) != nil { leadsSince = nil }
+      try host.log(name.map { "[\($0)] \(line)" } ?? line, isHighlighted: settings.highlight?.find(in: line) != nil)
+      host.takeAssertion(in: line)
+      read(line, on: host)
     }
-    let hasCrashed = try host.judgeCrashes(of: process, lines, allowed: program.allowedCrashes)
+    let hasCrashed = try host.judgeCrashes(of: process, lines, allowed: settings.allowedCrashes)
     guard let end = process.end else { return }
-    self.process = nil
-    guard host.isSetUp || end != .exited(0) else { return try startServer(on: host) }
+    processes.remove(at: place)
+    if phase == .running, wasAskedFor(end, of: name, at: host.clock) {
+      // The host starts the server again at once, so that no delay of ours counts as its time to recover.
+      begin(ServerStop(signal: OperatorStep.Signal.terminate.number, within: Self.timeToEnd), on: host)
+    }
+    if case .stopping = phase, end.limit == nil {
+      return host.note("\(name.map { "the process \($0)" } ?? "the server") \(end)")
+    }
+    if phase == .settingUp, end == .exited(0) { return try startServer(on: host) }
+    let subject = name.map { "ran the process \($0), which " } ?? ""
     try host.exit(
-      after: end, of: process, isAllowed: host.isSetUp && (program.mayExit || hasCrashed),
-      subject: host.isSetUp ? "" : "could not be set up: the command ")
+      after: end, of: process, isAllowed: phase == .running && (settings.mayExit || hasCrashed),
+      subject: phase == .settingUp ? "could not be set up: the command " : subject)
   }
+
+  /// Some servers answer a signal with an exit code other than 0. Long after the signal, such a code is a failure.
+  private func wasAskedFor(_ end: ProcessEnd, of name: String?, at now: Instant) -> Bool {
+    guard let (signal, time) = requestsToEnd[name], end.limit == nil else { return false }
+    return now - time <= Self.timeToEnd
+      || [.exited(0), .exited(128 + signal), .killed(signal: signal)].contains(end)
+  }
+
+  /// Takes what a line of the server says about its state.
+  func read(_ line: String, on host: MachineHost) {
+    if awaitedLine?.find(in: line) != nil { awaitedLine = nil }
+    guard settings.leader?.command == nil else { return }
+    if leaderLines.from?.find(in: line) != nil { leadsSince = host.clock }
+    if leaderLines.until?.find(in: line) != nil { leadsSince = nil }
+  }
+
+  // MARK: Starting
 
   /// Writes the files that the disk does not have yet, or has from another variant. What the server itself has changed in
   /// the others stays.
   private func writeFiles(on host: MachineHost) throws {
-    for (name, text) in program.files.sorted(by: { $0.key < $1.key }) where host.writtenFiles[name] != text {
+    for (name, text) in settings.files.sorted(by: { $0.key < $1.key }) where host.writtenFiles[name] != text {
       try host.disk?.create(name, host.expand(text))
       host.writtenFiles[name] = text
     }
@@ -51,14 +139,86 @@ final class ServerNode: HostRole {
     host.disk?.wipe(forSetup: true)
     host.writtenFiles = [:]
     try writeFiles(on: host)
-    guard let setup = program.setup else { return try startServer(on: host) }
-    process = try program.launch(setup, number: 1, mergesOutput: true, on: host)
+    guard let setup = settings.setup else { return try startServer(on: host) }
+    phase = .settingUp
+    processes = [(nil, try settings.launch(setup, number: 1, mergesOutput: true, on: host))]
   }
 
   private func startServer(on host: MachineHost) throws {
     if !host.isSetUp { host.disk?.makeDurable() }
     host.isSetUp = true
     try writeFiles(on: host)
-    process = try program.command.map { try program.launch($0, number: 0, mergesOutput: true, on: host) }
+    phase = .running
+    // A server that starts again in the same incarnation of its host gets other random numbers.
+    let first = host.jobs << 16
+    host.jobs += 1
+    processes = try settings.commands.enumerated().map { place, each in
+      let number = first + (place == 0 ? 0 : UInt64(place) + 1)
+      return (each.name, try settings.launch(each.command, number: number, mergesOutput: true, on: host))
+    }
+    awaitedPort = settings.readiness?.port
+    awaitedLine = settings.readiness?.line.flatMap(host.pattern)
+    check = settings.readiness?.command.map { Job($0, timeout: Self.checkTimeout) }
+    lateCheck = settings.readiness?.afterInit.map { Job($0, timeout: Self.checkTimeout) }
+    guard let leader = settings.leader else { return }
+    leaderLines = (leader.from.flatMap(host.pattern), leader.until.flatMap(host.pattern))
+    leaderCheck = leader.command.map { Job($0, pause: leader.interval, timeout: Self.checkTimeout) }
+  }
+
+  // MARK: Checks
+
+  private func runChecks(on host: MachineHost) throws {
+    if let port = awaitedPort, host.network.stack.listener(on: port) != nil { awaitedPort = nil }
+    guard awaitedPort == nil, awaitedLine == nil else { return }
+    check = try repeated(check, on: host)
+    guard check == nil else { return }
+    if host.life.isInitialized { lateCheck = try repeated(lateCheck, on: host) }
+    guard let leaderCheck else { return }
+    if let result = try leaderCheck.advance(on: host) {
+      let output = result.output.joined(separator: "\n")
+      let leads = result.failure == nil && leaderLines.from.map { $0.find(in: output) != nil } ?? true
+      if leads != (leadsSince != nil) { leadsSince = leads ? host.clock : nil }
+    }
+    deadline = min(deadline, leaderCheck.deadline)
+  }
+
+  /// Returns nil once the check has passed.
+  private func repeated(_ check: Job?, on host: MachineHost) throws -> Job? {
+    guard let check else { return nil }
+    if let result = try check.advance(on: host) {
+      lastFailure = result.failure
+      if result.failure == nil { return nil }
+    }
+    deadline = min(deadline, check.deadline)
+    return check
+  }
+
+  // MARK: Actions
+
+  /// Returns false if there is no such process.
+  ///
+  /// - Parameter name: nil for the server.
+  func signal(_ signal: OperatorStep.Signal, to name: String?, on host: MachineHost) -> Bool {
+    guard phase == .running, let receiver = processes.first(where: { $0.name == name }) else { return false }
+    if signal.asksToEnd { requestsToEnd[name] = (signal.number, host.clock) }
+    send(signal.number, to: receiver.process, on: host)
+    return true
+  }
+
+  private func send(_ number: Int32, to process: any HostedProcess, on host: MachineHost) {
+    let name = OperatorStep.Signal.allCases.first { $0.number == number }?.rawValue ?? ""
+    host.note("an action sends SIG\(name) to \(process.signal(number))")
+  }
+
+  private func begin(_ stop: ServerStop, on host: MachineHost) {
+    switch phase {
+    case .stopping, .stopped: return
+    // The setup begins again at the next start.
+    case .new, .settingUp: processes = []
+    case .running: for (_, process) in processes { send(stop.signal, to: process, on: host) }
+    }
+    (check, lateCheck, leaderCheck) = (nil, nil, nil)
+    phase = .stopping(killsAt: host.clock + stop.within)
+    host.wake()
   }
 }

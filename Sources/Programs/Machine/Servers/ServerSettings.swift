@@ -9,72 +9,69 @@ import FaultlineWorld
 
 /// The settings of the program `server`. `ServerKeys.swift` explains them.
 package struct ServerSettings: Hashable, Sendable {
-  /// What runs on a node.
-  struct Program: Hashable, Sendable {
-    struct Leadership: Hashable, Sendable {
-      var from: TextPattern?
-      var until: TextPattern?
-    }
-
-    var command: ServerCommand?
-    var setup: ServerCommand?
-    var files: [String: String] = [:]
-    var environment: [String: String] = [:]
-    var shufflesThreads = false
-    var mayExit = false
-    var allowedCrashes: [TextPattern] = []
-    var leader: Leadership?
-    var highlight: TextPattern?
-
-    var wholeEnvironment: [String: String] { environment.merging(MachineImage.environment) { own, _ in own } }
-
-    /// Starts a command with this environment.
-    ///
-    /// - Parameter more: the values of further placeholders.
-    func launch(
-      _ command: ServerCommand, number: UInt64, _ more: [String: String] = [:], hasInput: Bool = false,
-      mergesOutput: Bool,
-      on host: MachineHost
-    ) throws -> any HostedProcess {
-      let whole = ProcessCommand(
-        command.words.map { host.expand($0, more) }, environment: wholeEnvironment.mapValues { host.expand($0) },
-        shufflesThreads: shufflesThreads)
-      return try host.launch(whole, number: number, hasInput: hasInput, mergesOutput: mergesOutput)
-    }
-  }
-
-  struct Client: Hashable, Sendable {
-    var servers: [String]?
-    var operations: [Function: OperationCommand] = [:]
-    var command: ServerCommand?
-    var ready: ReadyClient?
-    var options: [String: String] = [:]
-
-    /// Whether generated operations go to one program that stays alive.
-    var staysAlive: Bool { ready != nil || command != nil && operations.isEmpty }
+  /// The settings that a variant replaces.
+  struct Variant: Hashable, Sendable {
+    let keys: [String]
+    /// What each node runs as this variant.
+    let programs: [Program]
   }
 
   let nodes: [String]
   var program = Program()
-  var client = Client()
+  /// The `init` of the whole cluster.
+  var initialization: ServerCommand?
+  var readyWithin = Nanoseconds.seconds(120)
+  var absent: [NodeID] = []
   var folder = ""
   var mounts: [String] = []
   var limits = MachineLimits()
   /// By the number of the node.
   var own: [Int: Program] = [:]
   package internal(set) var variantNames: [String] = []
-  var variants: [Program] = []
+  var variants: [Variant] = []
+
+  func program(of node: Int) -> Program { own[node] ?? program }
+  func members(of role: String) -> [Int] { nodes.indices.filter { Hosts.role(of: nodes[$0]) == role } }
+
+  /// Whether anything tells when the cluster is ready.
+  var hasStartUp: Bool {
+    initialization != nil
+      || nodes.indices.map(program(of:)).contains {
+        $0.readiness != nil || $0.initialization != nil || !$0.after.isEmpty
+      }
+  }
+
+  /// The kinds of clients: that of the cluster, and those of roles. The client machines have them in turn.
+  var clients: [ClientSetup] {
+    func setup(_ program: Program, _ usual: [Int]) -> ClientSetup {
+      let named = program.client.servers?.flatMap { name in
+        nodes.firstIndex(of: name).map { [$0] } ?? members(of: name)
+      }
+      return ClientSetup(program: program, servers: named ?? usual)
+    }
+    let ofRoles = Hosts.roles(of: nodes).map(members(of:)).filter { program(of: $0[0]).client != program.client }
+    let ofCluster = ofRoles.isEmpty || program.client != Client() ? [setup(program, Array(nodes.indices))] : []
+    return ofCluster + ofRoles.map { setup(program(of: $0[0]), $0) }
+  }
 }
 
 extension ServerSettings: ProcessSettings {
   package static let about = ProgramDescription(
-    "server", roles: [.init("leader", tag: "leader"), .init("followers", tag: "follower", selectsAll: true)],
+    "server",
+    roles: [
+      .init("leader", tag: "leader"), .init("follower", tag: "follower"),
+      .init("followers", tag: "follower", selectsAll: true),
+    ],
+    faults: actions,
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
       chooses: true))
   package func finalReads(of workload: any Workload) -> FinalReads {
-    let canRead = workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
-    return client.staysAlive ? .always : canRead ? .ifThereIsTime : .never
+    let clients = clients.map(\.client)
+    let canRead = clients.allSatisfy { client in
+      client.staysAlive || workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
+    }
+    return clients.allSatisfy(\.staysAlive) ? .always : canRead ? .ifThereIsTime : .never
   }
 
   package var isRealTime: Bool { false }
@@ -83,24 +80,42 @@ extension ServerSettings: ProcessSettings {
   private static let mostHosts = 250
 
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
+    // The cluster need not have a section of its own.
+    if folder.isEmpty { folder = absolutePath(".", in: field.value.place.folder) }
     let settings = try Program.keys(nodes).read(field, over: program)
     own[node.index] = settings == program ? nil : settings
+    let role = Hosts.role(of: nodes[node.index])
+    var awaited = settings.after
+    // The roles that were read before have no cycle, so this ends.
+    while let next = awaited.popLast() {
+      guard next != role else {
+        throw (field.inner("after") ?? field).error(
+          "the role \(quoted(role)) would wait for itself; expected no cycle")
+      }
+      awaited += Set(members(of: next).flatMap { own[$0]?.after ?? [] }).sorted()
+    }
   }
 
   package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {
-    let settings = try Program.keys(nodes).read(field, over: program)
-    guard settings.command != nil else { throw field.error("there is no `command`; it is required") }
-    variants.append(settings)
+    let keys = Program.variantKeys(nodes)
+    let programs = try nodes.indices.map { node throws(ScenarioError) in
+      try keys.read(field, over: program(of: node))
+    }
+    variants.append(Variant(keys: keys.names.filter { field.inner($0) != nil }, programs: programs))
     variantNames.append(name)
   }
 
-  package func written(ofNode node: NodeID) -> Spelling.Pairs { own[node.index].map(differences) ?? [] }
-  package func written(ofVariant place: Int) -> Spelling.Pairs { differences(of: variants[place]) }
+  package func written(ofNode node: NodeID) -> Spelling.Pairs {
+    let keys = Program.keys(nodes).keys.map {
+      (name: $0.name, own: $0.value(program(of: node.index)), usual: $0.value(program))
+    }
+    return keys.compactMap { key in key.own.flatMap { $0 == key.usual ? nil : (key.name, $0) } }
+  }
 
-  private func differences(of other: Program) -> Spelling.Pairs {
-    let keys = Program.keys(nodes)
-    let usual = keys.write(program)
-    return keys.write(other).filter { pair in !usual.contains { $0 == pair } }
+  package func written(ofVariant place: Int) -> Spelling.Pairs {
+    Program.variantKeys(nodes).keys.filter { variants[place].keys.contains($0.name) }.compactMap { key in
+      key.value(variants[place].programs[0]).map { (key.name, $0) }
+    }
   }
 
   /// Commands name other nodes, so none can be removed.
@@ -113,9 +128,6 @@ extension ServerSettings: ProcessSettings {
   }
 
   package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {
-    guard section != nil else {
-      throw ScenarioError(at: cluster, "cluster has no key 'server'; expected one such as {command: redis-server}")
-    }
     guard nodes <= Self.mostHosts else {
       throw ScenarioError(at: cluster, "cluster.nodes: found \(nodes) servers; expected at most \(Self.mostHosts)")
     }
@@ -124,12 +136,24 @@ extension ServerSettings: ProcessSettings {
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)
   {
-    if let node = nodes.indices.first(where: { (own[$0] ?? program).command == nil }) {
+    if cluster.inner(Self.section) == nil, own.isEmpty {
+      throw ScenarioError(
+        at: cluster.value.place, "cluster has no key 'server'; expected one such as {command: redis-server}")
+    }
+    if let node = nodes.indices.first(where: { program(of: $0).command == nil }) {
       throw (cluster.inner(Self.section) ?? cluster).error(
         "there is no `command` for \(nodes[node]); it is required")
     }
     guard let (plan, field) = workload else { return }
     _ = try field.inner("clients")?.integer(in: 1...UInt64(Self.mostHosts))
+    guard plan.clients >= clients.count else {
+      throw (field.inner("clients") ?? field).error(
+        "there are \(clients.count) kinds of clients; expected at least as many `clients`")
+    }
+    for setup in clients { try Self.check(setup.client, plan, field) }
+  }
+
+  private static func check(_ client: Client, _ plan: Scenario.WorkloadPlan, _ field: Field) throws(ScenarioError) {
     guard plan.isGenerated else {
       guard client.command == nil else { return }
       throw (field.inner("type") ?? field).error(
@@ -157,7 +181,7 @@ extension ServerSettings: ProcessSettings {
   }
 
   package func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError) {
-    try place.check(field, commands: place.nodes.compactMap { (own[$0.index] ?? program).command?.words })
+    try place.check(field, commands: place.nodes.compactMap { program(of: $0.index).command?.words })
   }
 
   // MARK: The run
@@ -174,21 +198,26 @@ extension ServerSettings: ProcessSettings {
     let image = image("", hosts: [])
     if let path = image.missingMount { return "\(path) does not exist, and the hosts are to read it" }
     // Only a plain word is certain to be a file, and only a client is certain not to create it.
-    let scripts = client.command?.words.dropFirst().prefix(1).filter { $0.hasPrefix("/scenario/") } ?? []
-    if let path = scripts.map({ folder + $0.dropFirst("/scenario".count) }).first,
-      !path.contains("${"), !CommandWords.exists(path)
-    {
+    let scripts = clients.compactMap { $0.client.command?.words.dropFirst().first }.filter {
+      $0.hasPrefix("/scenario/")
+    }
+    for path in scripts.map({ folder + $0.dropFirst("/scenario".count) }) {
+      guard !path.contains("${"), !CommandWords.exists(path) else { continue }
       return "there is no file \(path), and the clients are to run it"
     }
-    let programs = nodes.indices.map { own[$0] ?? program } + variants
-    let clients =
-      [client.command, client.ready?.command]
-      + OperationCommand.functions.map { client.operations[$0]?.command }
-    for (command, program) in programs.flatMap({ [($0.setup, $0), ($0.command, $0)] })
-      + clients.map({ ($0, program) })
-    {
+    var commands: [(command: ServerCommand?, program: Program)] = []
+    for program in nodes.indices.map(program(of:)) + variants.flatMap(\.programs) {
+      let checks = [program.readiness?.command, program.readiness?.afterInit, program.leader?.command]
+      commands += ([program.setup] + program.commands.map(\.command) + checks).map { ($0, program) }
+    }
+    for setup in clients {
+      let operations = OperationCommand.functions.map { setup.client.operations[$0]?.command }
+      commands += ([setup.client.command, setup.client.ready?.command] + operations).map { ($0, setup.program) }
+    }
+    for (command, program) in commands {
       let path = program.wholeEnvironment["PATH"] ?? ""
-      guard let name = command?.words[0], !name.contains("${"), image.program(name, searching: path) == nil else {
+      let words = command?.mapTexts { $0.replacingLists { _ in "list" } }.words
+      guard let name = words?[0], !name.contains("${"), image.program(name, searching: path) == nil else {
         continue
       }
       // The setup command may create it.
@@ -211,26 +240,51 @@ extension ServerSettings: ProcessSettings {
     let hosts = cluster.names.enumerated().map {
       MachineHost($0, of: cluster, .isolated(image($1, hosts: addresses)), limits: limits, reachesOthers: true)
     }
-    let requests = scenario.workload.flatMap { $0.isGenerated ? arrivals(of: $0) : nil }
-    return scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, telemetry) { index, variant in
-      guard index >= nodes.count, let workload = scenario.workload else {
-        return ServerNode(variant ?? own[index] ?? program)
-      }
-      guard workload.isGenerated else { return ReportingClient(self, workload) }
-      return client.staysAlive
-        ? LineClient(self, workload, number: index - nodes.count) : CommandClient(self, workload)
+    let life = ClusterLife(self, hosts: hosts)
+    for host in hosts { host.life = life }
+    let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
+    // An operation names its server before anyone knows which client gets it, and which nodes are there then.
+    let namesServers = absent.isEmpty && !retires && clients.count == 1
+    let requests = scenario.workload.flatMap {
+      $0.isGenerated ? arrivals(of: $0, namingServers: namesServers) : nil
     }
+    let reads = requests?.source.finalReads.count { $0.server == askedNodes.last } ?? 0
+    let passesContext = nodes.indices.contains { program(of: $0).exportsTraces }
+    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, telemetry) {
+      [clients] index, variant in
+      guard index >= nodes.count else { return ServerNode(variant?.programs[index] ?? program(of: index)) }
+      // Clients start when the cluster is ready.
+      guard let workload = scenario.delayed(by: (hosts[index].firstStart ?? .zero) - .zero).workload else {
+        preconditionFailure("only a workload has clients")
+      }
+      var setup = clients[(index - nodes.count) % clients.count]
+      setup.number = (index - nodes.count) / clients.count
+      setup.readsPerServer = namesServers ? nil : UInt64(max(1, reads))
+      setup.passesContext = passesContext
+      guard workload.isGenerated else { return ReportingClient(setup, workload) }
+      return setup.client.staysAlive ? LineClient(setup, workload) : CommandClient(setup, workload)
+    }
+    plan.startUp = life.startUp
+    plan.absent = absent
+    return plan
   }
 
-  private func arrivals(of workload: Scenario.WorkloadPlan) -> Arrivals<Generator> {
-    let servers = client.servers ?? nodes
+  /// The names of the nodes that clients may ask.
+  private var askedNodes: [String] {
+    var seen: Set<Int> = []
+    return clients.flatMap(\.servers).filter { seen.insert($0).inserted }.map { nodes[$0] }
+  }
+
+  private func arrivals(of workload: Scenario.WorkloadPlan, namingServers: Bool) -> Arrivals<Generator> {
+    let (servers, client) = (askedNodes, clients[0].client)
     var arrivals = workload.arrivals(nodes: nodes.count, servers: servers) { $0 }
     let isStore = workload.operations.base is Register
     arrivals.source.adapt = { operation, number, choices in
       if isStore { operation.key = operation.key.map { .text("k\($0)") } }
-      guard !client.staysAlive else { return }
+      if !namingServers { operation.server = nil }
+      guard namingServers, !client.staysAlive else { return }
       let chosen = choices.choose(.clientServer, Entities(number), 0, below: UInt64(servers.count))
-      let isUsed = client.operations[operation.function]?.command.line.contains("${server}") ?? false
+      let isUsed = client.operations[operation.function]?.namesServer ?? false
       operation.server = isUsed ? operation.server ?? servers[Int(chosen)] : nil
     }
     return arrivals

@@ -51,6 +51,10 @@ static int64_t read_side(thread *self, side source, size_t count, bool takes) {
 static int64_t write_side(thread *self, side target, size_t count) {
   vt_machine *machine = self->machine;
   const open_file *file = target.file;
+  if (is_assertion_file(machine, file)) {
+    note_assertions(machine, machine->scratch, count);
+    return count;
+  }
   if (is_regular(target)) return write_for(self, file, machine->scratch, count, target.offset_at ? target.offset : -1);
   if (file->inode->output) {
     if (file->inode->output->count > 16 << 20) return -EINVAL;

@@ -351,6 +351,9 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   vt_machine *machine = self->machine;
   char name[PATH_MAX];
   int64_t error = read_path(self, file.path, name);
+  if (!error && is_library(machine, name)) {
+    return perform_on_file(self, SYS_openat, (uint64_t[6]){file.folder, file.path, (unsigned)flags, mode}, 1);
+  }
   if (error || flags & O_PATH || is_installed(name)) return error ?: NATIVE;
   struct stat status;
   file.follows_links = !(flags & O_NOFOLLOW);

@@ -88,7 +88,8 @@ static struct timespec hide_machine(const thread *self, struct stat *status, int
 
 static int64_t describe_file(thread *self, int folder, pointer path, pointer to) {
   struct stat status;
-  int64_t result = perform(self);
+  const call *call = &self->call;
+  int64_t result = path ? perform_on_file(self, call->number, call->arguments, call->number == SYS_newfstatat) : perform(self);
   if (result || !read_memory(self, to, &status, sizeof status)) return result;
   hide_machine(self, &status, folder, path);
   return give(self, to, &status, sizeof status);
@@ -106,7 +107,8 @@ static struct statx_timestamp stamp(struct timespec time) {
 HANDLER(statx, int folder, pointer path, int flags, unsigned mask, pointer to) {
   struct stat status;
   if ((flags & AT_STATX_SYNC_TYPE) == AT_STATX_SYNC_TYPE || mask & STATX__RESERVED) return -EINVAL;
-  int64_t result = perform_as(self, SYS_newfstatat, folder, path, ARGUMENT_ROOM, flags & ~AT_STATX_SYNC_TYPE);
+  const uint64_t arguments[6] = {folder, path, ARGUMENT_ROOM, flags & ~AT_STATX_SYNC_TYPE};
+  int64_t result = perform_on_file(self, SYS_newfstatat, arguments, 1);
   if (result || !read_memory(self, ARGUMENT_ROOM, &status, sizeof status)) return result;
   struct timespec born = hide_machine(self, &status, folder, path);
   struct statx extended = {

@@ -175,6 +175,7 @@ static int64_t write_to_output(thread *self, const buffers *data, buffer *output
 }
 
 static int64_t write_file(thread *self, const open_file *file, const transfer *transfer) {
+  if (is_assertion_file(self->machine, file)) return take_assertions(self, transfer->data, false);
   if (S_ISREG(file->status.st_mode)) return write_to_file(self, file, transfer);
   if (transfer->offset >= 0) return NATIVE;
   if (file->inode->output) return write_to_output(self, transfer->data, file->inode->output);
@@ -189,6 +190,7 @@ static int64_t write_file(thread *self, const open_file *file, const transfer *t
 // MARK: All calls
 
 int64_t transfer_bytes(thread *self, int descriptor, transfer *transfer) {
+  if (descriptor == ASSERTION_DESCRIPTOR && transfer->writes) return take_assertions(self, transfer->data, true);
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error) return file.error;
   if (file.inode->socket) return transfer->offset >= 0 ? -ESPIPE : transfer_on_socket(self, &file, transfer);

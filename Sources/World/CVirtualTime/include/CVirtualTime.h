@@ -157,6 +157,19 @@ typedef struct {
   int function;
 } vt_function;
 
+/// A thread that stands still.
+typedef struct {
+  /// The real numbers of its process and of itself, and those that programs see.
+  int pid, tid, shown_pid, shown_tid;
+  /// The number of the system call in which it waits; -1 if there is none.
+  int call;
+  /// As in `struct user_regs_struct`.
+  uint64_t registers[27];
+} vt_thread;
+
+/// Writes up to `count` threads, and returns the number of all.
+size_t vt_list_threads(const vt_machine *machine, vt_thread *room, size_t count);
+
 /// A write that transfers only a part of its bytes.
 enum { VT_SHORT = -1 };
 
@@ -170,6 +183,8 @@ typedef struct {
   int (*fails_at)(void *context, const vt_place *);
   /// Finds the functions of the file at this path whose calls are places. Returns their number.
   size_t (*find_functions)(void *context, const char *path, vt_function *room, size_t count);
+  /// A signal such as SIGSEGV ends the process of this thread. Its memory can still be read.
+  void (*take_crash)(void *context, const vt_thread *, int signal);
 } vt_observer;
 
 /// What the observer is told besides syncs. It changes nothing for the programs, unless the observer halts or fails them.
@@ -194,7 +209,10 @@ typedef enum {
   VT_FOLDER, VT_FILE, VT_LINK, VT_MOUNT,
   /// An empty folder that is not on the disk. A machine has at most `VT_MOST_TEMPORARY` of them.
   VT_TEMPORARY,
+  /// The shared library for assertions. Programs find the entry at VT_LIBRARY_PATH as `/usr/lib/libvoidstar.so`.
+  VT_LIBRARY,
 } vt_entry_kind;
+#define VT_LIBRARY_PATH "/.libvoidstar.so"
 enum { VT_MOST_TEMPORARY = 2 };
 
 /// A part of the file system of an isolated machine. The root of that file system is the machine's disk.
@@ -273,6 +291,9 @@ typedef enum {
   VT_APPROXIMATIONS,
   /// The system calls, in the notation of strace.
   VT_CALLS,
+  /// What programs have sent through the library for assertions, or written to a file `sdk.jsonl` in a temporary folder. These are
+  /// lines without zero bytes, and the last one may be incomplete.
+  VT_ASSERTIONS,
   VT_LIST_COUNT,
 } vt_list;
 
@@ -342,6 +363,17 @@ void vt_write(vt_program *program, const char *bytes, size_t count);
 /// Returns what the program has written to standard output (1) or error (2) since the last call. It is valid until the
 /// next `vt_run`.
 size_t vt_read(vt_program *program, int stream, const char **bytes);
+
+/// Whether a thread waits for the program's standard input, and has read all of it.
+bool vt_waits_for_input(const vt_machine *machine, const vt_program *program);
+void vt_close_input(vt_program *program);
+
+/// Sends a signal to the first process of a program on an isolated machine. If that is a shell which does not catch the signal, its
+/// oldest child gets it instead, except SIGKILL. `name` needs 17 bytes, and gets the name of the receiver with a line break.
+void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name);
+
+/// Changes all further random numbers, and the order of random threads.
+void vt_reseed(vt_machine *machine, uint64_t seed);
 
 // MARK: System calls
 

@@ -21,6 +21,7 @@ static void handle_exit_event(thread *self) {
   unsigned long status = 0;
   log_result(self, GONE);
   trace(PTRACE_GETEVENTMSG, self->tid, 0, &status);
+  if (WIFSIGNALED((int)status)) report_crash(self, WTERMSIG((int)status));
   // The host reaches the descriptors of a process through its first thread, which therefore has to end last.
   bool stays = self->tid == process->pid && !WIFSIGNALED((int)status) && !is_alone(self);
   if (!stays) trace(PTRACE_CONT, self->tid, 0, 0);

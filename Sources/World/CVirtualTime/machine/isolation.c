@@ -49,6 +49,7 @@ static bool add_entry(const vt_entry *entry) {
   case VT_LINK: return !symlink(entry->content, entry->path);
   case VT_MOUNT: return mount_read_only(entry->content, entry->path);
   case VT_FILE: return write_file(entry->path, entry->content);
+  case VT_LIBRARY: return write_library(entry->path);
   case VT_TEMPORARY: return !mkdir(entry->path, 0755) && !mount("tmpfs", entry->path, "tmpfs", 0, "size=4g,mode=755");
   }
 }

@@ -21,7 +21,9 @@ struct launch {
   bool has_random_addresses;
   /// Set by the host once it has mapped the users of the new namespace.
   _Atomic bool has_users;
-  enum { START_PROGRAM, REAP_ORPHANS, REMOVE_SYSTEM_V_OBJECTS, MEASURE_SEGMENTS } task;
+  enum { START_PROGRAM, REAP_ORPHANS, REMOVE_SYSTEM_V_OBJECTS, MEASURE_SEGMENTS, SEND_SIGNAL } task;
+  pid_t receiver;
+  int signal;
   struct shm_info segments;
   /// The next program. Its pointers point into the two arrays.
   vt_command command;
@@ -77,6 +79,7 @@ static void do_task(struct launch *launch) {
     while (syscall(SYS_wait4, -1, NULL, WNOHANG | __WALL, NULL) > 0) {}
     break;
   case REMOVE_SYSTEM_V_OBJECTS: remove_system_v_objects(); break;
+  case SEND_SIGNAL: syscall(SYS_kill, launch->receiver, launch->signal); break;
   case MEASURE_SEGMENTS: syscall(SYS_shmctl, 0, SHM_INFO, &launch->segments);
   }
 }
@@ -147,6 +150,13 @@ size_t measure_segments(vt_machine *machine) {
   machine->launch->task = MEASURE_SEGMENTS;
   continue_init(machine);
   return machine->launch->segments.shm_rss * PAGE_SIZE;
+}
+
+void signal_from_init(vt_machine *machine, const process *receiver, int signal) {
+  machine->launch->task = SEND_SIGNAL;
+  machine->launch->receiver = receiver->shown_pid;
+  machine->launch->signal = signal;
+  continue_init(machine);
 }
 
 void vt_reboot(vt_machine *machine) {

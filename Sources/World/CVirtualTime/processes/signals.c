@@ -63,6 +63,32 @@ HANDLER(pidfd_send_signal, int descriptor, int signal) {
   return machine->network ? NATIVE : -ESRCH;
 }
 
+/// The process that an operator means. A shell that has only started the server would die of the signal, and end it at once.
+static process *server_of(const vt_machine *machine, process *first, int signal, char name[17]) {
+  read_proc_file(first->pid, "comm", name, 17);
+  bool is_shell = !strcmp(name, "sh\n") || !strcmp(name, "dash\n") || !strcmp(name, "bash\n");
+  // Shells catch SIGINT only to pass it on to themselves.
+  bool is_caught = signal != SIGINT && status_field(first->pid, "SigCgt:", 16) & SIGNAL_BIT(signal);
+  if (!is_shell || is_caught || signal == SIGKILL) return first;
+  // The server is the first of a pipeline, and is started before its helpers.
+  process *oldest = NULL;
+  for (process *each = machine->processes; each; each = each->next) {
+    if (each->parent == first && (!oldest || each->shown_pid < oldest->shown_pid)) oldest = each;
+  }
+  return oldest ? server_of(machine, oldest, signal, name) : first;
+}
+
+void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name) {
+  name[0] = 0;
+  if (!program->first || !machine->network) return;
+  process *receiver = server_of(machine, program->first, signal, name);
+  receiver->has_signals = receiver->has_new_signal = true;
+  if (signal == SIGKILL) receiver->is_killed = true;
+  if (signal == SIGSTOP || signal == SIGCONT) receiver->is_stopped = signal == SIGSTOP;
+  if (signal != SIGKILL && signal != SIGSTOP) signal_from_init(machine, receiver, signal);
+  machine->changes++;
+}
+
 // MARK: Receiving
 
 static uint64_t pending_in(const char *status) {

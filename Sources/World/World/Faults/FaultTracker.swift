@@ -22,6 +22,9 @@ package struct HostState: Hashable, Sendable {
   /// Of a real program: whether threads that a fault has stopped stay so, and the calls that fail.
   package var holdsThreads = false
   package var callErrors: [CallError] = []
+  /// Of a real server: how it is stopped; nil if it is to run.
+  package var stop: ServerStop?
+  package var isAbsent = false
 
   package init() {}
 }
@@ -45,6 +48,8 @@ package struct ActiveFault: Hashable, Sendable {
   /// Whether the current phase is one in which the fault does nothing, such as that in which flapping links are up.
   var rests = false
   var rolling: RollingRestart.Progress?
+  /// nil unless it is an action with steps left.
+  var progress: ActionProgress?
   /// The effects with which the fault is credited, as a set of raw values.
   let effects: UInt64
 

@@ -92,6 +92,23 @@ package struct Hosts: Sendable {
 
   package func number(of name: String) -> NodeID? { numbers[name].map(NodeID.init) }
 
+  /// The role of a node is its name without the number at its end.
+  package static func role(of node: String) -> String {
+    String(node.dropLast(node.reversed().prefix(while: \.isNumber).count))
+  }
+
+  /// In the order of their first nodes.
+  package static func roles(of nodes: [String]) -> [String] {
+    var seen: Set<String> = []
+    return nodes.map(role(of:)).filter { seen.insert($0).inserted }
+  }
+
+  /// nil if there is no such role. Only real programs have roles.
+  package func nodes(ofRole role: String) -> [NodeID]? {
+    let members = nodes.indices.filter { Self.role(of: nodes[$0]) == role }
+    return members.isEmpty || !program.isReal ? nil : members.map { NodeID(UInt32($0)) }
+  }
+
   /// The names of all hosts, in the order of their numbers.
   package var names: [String] { nodes + (0..<clients).map { "c\($0 + 1)" } + services }
 

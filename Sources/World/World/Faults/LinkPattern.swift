@@ -63,7 +63,7 @@ extension TargetChoice {
   func pattern(_ shape: PartitionShape) -> LinkPattern? {
     switch shape {
     case .halves:
-      return apart(groups: [Array(shuffledNodes(.shape).prefix(nodes / 2))], rest: true)
+      return apart(groups: [Array(shuffledNodes(.shape).prefix(members / 2))], rest: true)
     case .isolate(let selector):
       guard let hosts = hosts(selector) else { return nil }
       return apart(groups: [hosts], rest: true)
@@ -72,9 +72,10 @@ extension TargetChoice {
       return directed(sides.from, sides.to)
     case .bridge:
       let order = shuffledNodes(.shape)
-      let half = (nodes - 1) / 2
+      guard order.count >= 3 else { return nil }
+      let half = (members - 1) / 2
       return apart(groups: [Array(order[1..<(1 + half)]), Array(order[(1 + half)...])], rest: false)
-    case .ring: return circle(shuffledNodes(.shape))
+    case .ring: return members < 4 ? nil : circle(shuffledNodes(.shape))
     case .circle(let order): return circle(order)
     case .groups(let groups): return apart(groups: groups, rest: false)
     case .domains(let domain): return apart(groups: domains[domain], rest: false)

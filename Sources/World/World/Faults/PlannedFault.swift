@@ -1,5 +1,16 @@
 import FaultlinePrimitives
 
+extension Distribution {
+  /// The longest time for which a fault lasts. A distribution without an upper bound is cut at its 99th percentile.
+  package var limit: Nanoseconds {
+    switch self {
+    case .constant(let length), .uniform(_, let length), .truncatedNormal(_, _, _, let length): length
+    case .logNormal(let minimum, _, let p99): minimum + p99
+    case .exponential: value(at: .max / 100 * 99)
+    }
+  }
+}
+
 /// A fault of a scenario. Its id stays the same when other faults are added or removed.
 @usableFromInline package struct PlannedFault: Hashable, Sendable {
   package enum Schedule: Hashable, Sendable {
@@ -34,13 +45,15 @@ import FaultlinePrimitives
 
   package struct Branch: Hashable, Sendable {
     package var action: FaultAction
-    package var duration: Nanoseconds
+    package var length: Distribution
+    /// The longest that it can last.
+    package var duration: Nanoseconds { length.limit }
     /// How often the branch is drawn in relation to the others; at least 1.
     package var weight: UInt64
 
     package init(action: FaultAction, duration: Nanoseconds, weight: UInt64 = 1) {
       self.action = action
-      self.duration = duration
+      length = .constant(duration)
       self.weight = weight
     }
   }
@@ -62,7 +75,9 @@ import FaultlinePrimitives
   package var choiceKey: ChoiceKey?
   /// The name in reports, such as `partition leader→others at 10s`.
   package var name: String
-  package var schedule: Schedule
+  package var schedule: Schedule { didSet { length = nil } }
+  /// How long a fault that happens once lasts, if that is random. Its schedule has the latest end.
+  package var length: Distribution?
   /// If a fault that happens once has a place, it waits for it from its time on, and then lasts as long as it would have.
   package var place: FaultPlace?
 
@@ -71,6 +86,19 @@ import FaultlinePrimitives
     self.id = id
     self.name = name
     self.schedule = schedule
+  }
+
+  /// The same fault at a later time.
+  package func delayed(by delay: Nanoseconds) -> PlannedFault {
+    var fault = self
+    switch schedule {
+    case .once(let at, let until, let action): fault.schedule = .once(at: at + delay, until: until + delay, action)
+    case .repeating(var nemesis):
+      (nemesis.from, nemesis.to) = (nemesis.from + delay, nemesis.to + delay)
+      fault.schedule = .repeating(nemesis)
+    }
+    fault.length = length
+    return fault
   }
 
   /// What the fault does, one action for each branch.

@@ -24,6 +24,8 @@ package enum Selector: Hashable, Sendable {
   case clients
   /// The nodes of a zone or a rack.
   case domain(FailureDomain, DomainChoice)
+  /// Another selector, which finds only the nodes of one role.
+  indirect case among([NodeID], Selector)
 
   /// The words in scenarios for selectors without a value.
   package static let words: KeyValuePairs<String, Selector> = [
@@ -79,6 +81,9 @@ extension Spelling {
     case .hosts(let members): self.hosts(members, hosts)
     case .domain(let domain, let choice): map([(domain.rawValue, word(hosts.name(of: choice, in: domain)))])
     case .several(let count): map([("random", "\(count)")])
+    case .among(let group, .all): word(Hosts.role(of: hosts.name(of: group[0])))
+    case .among(let group, let inner):
+      map([("role", word(Hosts.role(of: hosts.name(of: group[0])))), ("select", self.selector(inner, hosts))])
     default: hosts.word(for: selector)
     }
   }
@@ -100,9 +105,11 @@ extension Hosts {
   fileprivate func selector(_ field: Field, hasOtherSide: Bool) throws(ScenarioError) -> Selector {
     let words = hasOtherSide ? words : words.filter { $0 != "others" }
     if case .list = field.value.content { return .hosts(try hosts(field)) }
+    if field.inner("role") != nil { return try selector(inRole: field, hasOtherSide: hasOtherSide) }
     if case .map = field.value.content { return try group(field) }
     let word = try field.text("a host, a list of hosts, or \(alternatives(words))")
     if let host = number(of: word) { return .hosts([host]) }
+    if !words.contains(word), let group = nodes(ofRole: word) { return .among(group, .all) }
     guard words.contains(word) else { throw refusal(of: word, field, words) }
     if let role = program.roles.first(where: { $0.word == word }) {
       return role.selectsAll ? .allTagged(role.tag) : .tagged(role.tag)
@@ -113,6 +120,21 @@ extension Hosts {
     return Selector.words.first { $0.key == word }?.value ?? .random
   }
 
+  /// Reads `{role: db, select: leader}`.
+  private func selector(inRole field: Field, hasOtherSide: Bool) throws(ScenarioError) -> Selector {
+    let fields = try FieldReader(field.value, name: field.name, keys: ["role", "select"])
+    let name = try fields.required("role")
+    guard program.isReal else { throw name.keyError("the nodes of '\(program.name)' have no roles") }
+    let group = nodes(ofRole: try name.word(of: Self.roles(of: nodes))) ?? []
+    guard let select = fields.optional("select") else { return .among(group, .all) }
+    switch try selector(select, hasOtherSide: hasOtherSide) {
+    case .hosts, .clients, .among: throw select.mismatch(expected: "a word such as leader, random or minority")
+    case .minority where group.count < 3:
+      throw select.mismatch(expected: "another selector: a minority is nobody in fewer than 3 nodes")
+    case let inner: return .among(group, inner)
+    }
+  }
+
   private func refusal(of word: String, _ field: Field, _ words: [String]) -> ScenarioError {
     let expected = "a host name or \(alternatives(words))"
     if word == "others" {
@@ -120,7 +142,7 @@ extension Hosts {
     }
     if word == "clients" { return field.mismatch(expected: "\(expected): without a workload there are no clients") }
     if program.otherRoles.contains(word) {
-      return field.mismatch(expected: "\(expected): nodes of '\(program.name)' have no roles")
+      return field.mismatch(expected: "\(expected): '\(word)' is for other programs than '\(program.name)'")
     }
     return field.mismatch(expected: expected + suggestion(for: word, among: words + names))
   }
@@ -164,6 +186,7 @@ extension Hosts {
     case .majority: return count / 2 + 1
     case .minority, .some: return max(1, (count - 1) / 2)
     case .allTagged, .all, .others: return count
+    case .among(let group, let inner): return min(group.count, mostHosts(inner))
     case .clients: return clients
     case .domain(let domain, .number(let number)): return groups(domain)[number].hosts.count
     case .domain(let domain, _): return groups(domain).map(\.hosts.count).max() ?? 0
@@ -178,6 +201,8 @@ extension Hosts {
     case .hosts(let members): name(members)
     case .domain(let domain, let choice): "\(domain.rawValue) \(name(of: choice, in: domain))"
     case .several(let count): "\(count) random"
+    case .among(let group, let inner):
+      (inner == .all ? "" : "\(name(inner)) of ") + Self.role(of: name(of: group[0]))
     default: word(for: selector)
     }
   }

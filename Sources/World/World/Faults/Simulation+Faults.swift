@@ -7,7 +7,7 @@ extension Simulation {
     for (index, fault) in plan.faults.enumerated() {
       switch fault.schedule {
       // Programs start at once, and their first events count too.
-      case .once(.zero, _, _) where fault.place != nil: beginFault(index, occurrence: 0)
+      case .once(now, _, _) where fault.place != nil: beginFault(index, occurrence: 0)
       case .once(let at, _, _): queue.push(.faultBegins(Int32(index), occurrence: 0), at: at)
       case .repeating(let nemesis):
         scheduleNext(of: index, nemesis, occurrence: 0, after: nemesis.from)
@@ -34,10 +34,11 @@ extension Simulation {
     var until: Instant
     var expires = Instant.never
     var branch = 0
+    let key = fault.choiceKey ?? PlannedFault.ChoiceKey(fault: fault.id, number: occurrence)
     switch fault.schedule {
     case .once(_, let end, let planned):
       action = planned
-      until = end
+      until = fault.length.map { now + length($0, for: key) } ?? end
     case .repeating(let nemesis):
       scheduleNext(of: index, nemesis, occurrence: occurrence + 1, after: now)
       if nemesis.oneAtATime, faults.isBusy(index) { return }
@@ -45,19 +46,23 @@ extension Simulation {
       faults.dropWaiting { $0.fault == index }
       branch = self.branch(of: nemesis, fault.id, occurrence)
       action = nemesis.branches[branch].action
-      until = now + nemesis.branches[branch].duration
+      until = now + length(nemesis.branches[branch].length, for: key)
       expires = nemesis.to
     }
     // A fault that takes effect at one moment, such as a restart, may wait for a target for this long.
     if action.isInstant { until = now + .seconds(1) }
     let waiting = FaultTracker.Waiting(
-      number: faults.takeNumber(), fault: index, branch: branch,
-      choiceKey: fault.choiceKey ?? PlannedFault.ChoiceKey(fault: fault.id, number: occurrence), action: action,
-      until: until,
+      number: faults.takeNumber(), fault: index, branch: branch, choiceKey: key, action: action, until: until,
       expires: expires)
     if let place = fault.place { return arm(waiting, at: place) }
     if case .repeating(let nemesis) = fault.schedule, armAtRandom(waiting, of: nemesis) { return }
     start(waiting)
+  }
+
+  func length(_ distribution: Distribution, for key: PlannedFault.ChoiceKey) -> Nanoseconds {
+    if case .constant(let length) = distribution { return length }
+    let drawn = choices.choose(.faultLength, Entities(UInt64(key.fault)), UInt64(key.number), from: distribution)
+    return min(max(drawn, Nanoseconds(1)), distribution.limit)
   }
 
   mutating func start(_ fault: FaultTracker.Waiting) {
@@ -123,7 +128,8 @@ extension Simulation {
       faults.active.append(fault)
     }
     if acts { found.action.fault.begin(fault, in: &self) }
-    if !isInstant { update(fault) }
+    // An action brings its hosts up to date step by step.
+    if !isInstant, !(found.action.fault is any Action) { update(fault) }
   }
 
   /// Memory that has leaked so far is accounted for before the set of faults that leak it changes.
@@ -145,6 +151,7 @@ extension Simulation {
     guard let place = faults.active.firstIndex(where: { $0.number == number }) else { return }
     changeCompanion { $0.endFault(number) }
     advanceLeaks(of: faults.active[place])
+    abandon(faults.active[place])
     let ended = endFault(at: place)
     update(ended)
     armFollower(of: ended.index, after: ended)
@@ -205,6 +212,7 @@ extension Simulation {
     let index = host.index
     var state = HostState()
     (state.disk, state.drift) = (plan.disks[index], clocks[index].ownDrift)
+    (state.isAbsent, state.isDown) = (absent.contains(host), absent.contains(host))
     for fault in faults.active where fault.acts(on: host, incarnation: processes[index].incarnation) {
       fault.action.fault.change(&state)
     }

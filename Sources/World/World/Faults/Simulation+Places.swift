@@ -62,7 +62,7 @@ extension Simulation {
       ended.flatMap { ended in planned.action.mapSelectors { _ in .hosts(ended.hosts) } } ?? planned.action
     let fault = FaultTracker.Waiting(
       number: faults.takeNumber(), fault: index, branch: branch, choiceKey: key, action: action,
-      until: now + planned.duration, expires: nemesis.to)
+      until: now + length(planned.length, for: key), expires: nemesis.to)
     _ = armAtRandom(fault, of: nemesis)
   }
 
@@ -97,7 +97,17 @@ extension Simulation {
       case .reached(let number): release(number, reachedBy: processes[index].endpoint.host)
       case .callFailed: credit(.callsFailed, on: index)
       case .damaged(let fault): faults.credit(.damageFound, fault: Int32(fault))
+      case .finished(let number, let failure):
+        finishOrder(of: number, on: processes[index].endpoint.host, failure: failure)
+      case .killed:
+        for fault in faults.active
+        where fault.action.fault is any Action && fault.hosts.contains(NodeID(UInt32(index))) {
+          faults.credit(.serversKilled, fault: Int32(fault.index))
+        }
+      case .wakes(let other): wake(other)
+      case .clusterIsReady: finishStartUp()
       }
     }
+    continueActions()
   }
 }

@@ -14,6 +14,8 @@ package struct TargetChoice {
   let fault: UInt32
   let occurrence: UInt32
   let hasRealPrograms: Bool
+  /// The nodes that selectors pass over: the absent ones, and those outside of a role.
+  var excluded: Set<NodeID>
 
   package enum Role: UInt64 { case first, second, shape }
 
@@ -39,9 +41,13 @@ package struct TargetChoice {
       let order = shuffledNodes(role).filter { processes[$0.index].isUp && mayDraw($0) }
       guard order.count >= count else { return nil }
       found = order.prefix(count).sorted()
-    case .majority: found = drawn(nodes / 2 + 1)
-    case .minority: found = drawn((nodes - 1) / 2)
-    case .some: found = drawn(draw(role, below: max(1, (nodes - 1) / 2)) + 1)
+    case .majority: found = drawn(members / 2 + 1)
+    case .minority: found = drawn((members - 1) / 2)
+    case .some: found = drawn(draw(role, below: max(1, (members - 1) / 2)) + 1)
+    case .among(let group, let selector):
+      var within = self
+      within.excluded.formUnion(allNodes.filter { !group.contains($0) })
+      return within.hosts(selector, role: role, besides: other, avoiding: avoided)
     case .all: found = allNodes
     case .others: found = allNodes.filter { !other.contains($0) }
     case .clients: found = (nodes..<(nodes + clients)).map { NodeID(UInt32($0)) }
@@ -105,7 +111,9 @@ package struct TargetChoice {
     return tagged.first { processes[$0.index].status.epoch == highest }
   }
 
-  private var allNodes: [NodeID] { (0..<nodes).map { NodeID(UInt32($0)) } }
+  /// The number of nodes that are not excluded.
+  var members: Int { nodes - excluded.count }
+  private var allNodes: [NodeID] { (0..<nodes).map { NodeID(UInt32($0)) }.filter { !excluded.contains($0) } }
   private var live: [NodeID] { allNodes.filter { processes[$0.index].isUp } }
 
   private func draw(_ role: Role, below bound: Int) -> Int {
@@ -116,7 +124,7 @@ package struct TargetChoice {
   func shuffledNodes(_ role: Role) -> [NodeID] {
     choices.permutation(nodes, .faultShape, UInt64(occurrence)) { last in
       Entities(UInt64(fault) << 32 | last, role.rawValue)
-    }.map { NodeID(UInt32($0)) }
+    }.map { NodeID(UInt32($0)) }.filter { !excluded.contains($0) }
   }
 }
 
@@ -140,6 +148,6 @@ extension Simulation {
         + repeatElement((true, Status(tags: 0, epoch: 0)), count: hostCount - processes.count),
       nodes: plan.nodes, clients: processes.count - plan.nodes - plan.services, tags: plan.interface.tags,
       domains: plan.domains, choices: choices, fault: choiceKey.fault,
-      occurrence: choiceKey.number, hasRealPrograms: hasSystem)
+      occurrence: choiceKey.number, hasRealPrograms: hasSystem, excluded: Set(absent))
   }
 }

@@ -56,7 +56,7 @@ package struct Reconfiguration: HostFault {
 }
 
 extension Hosts {
-  fileprivate func hasClients(_ selector: Selector) -> Bool {
+  package func hasClients(_ selector: Selector) -> Bool {
     switch selector {
     case .clients: true
     case .hosts(let members): members.contains { $0.index >= nodes.count }
@@ -67,7 +67,7 @@ extension Hosts {
 
 extension Format<Int> {
   /// The name of one of the cluster's variants, stored as its number.
-  static func variant(_ context: FaultContext) -> Format {
+  package static func variant(_ context: FaultContext) -> Format {
     let variants = context.hosts.variants
     return Format(
       read: { field throws(ScenarioError) in

@@ -1,0 +1,44 @@
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineWorld
+
+/// The time in which the failure of a run became inevitable, and what happened in it.
+package struct BranchTurn: Sendable {
+  private static let mostEvents = 60
+
+  package let sentence: String
+  /// In the order of time. If there are too many, they are the faults, the highlighted lines and the last of the others.
+  package private(set) var events: [(at: Instant, host: String, text: String)] = []
+
+  /// nil if no moment is known at which the run could still have gone well.
+  ///
+  /// - Parameter end: when the run has failed.
+  package init?(_ points: [BranchPoint], until end: Instant, _ recording: Recording) {
+    guard let open = points.lastIndex(where: { $0.share.value < 0.9 }) else { return nil }
+    let (from, until) = (points[open].at, open + 1 < points.count ? points[open + 1].at : max(end, points[open].at))
+    sentence =
+      "The failure became inevitable between \(HumanFormat.moment(from.nanoseconds)) and \(HumanFormat.moment(until.nanoseconds))."
+    var all: [(at: Instant, host: String, text: String, matters: Bool)] = []
+    for fault in recording.faults {
+      for occurrence in fault.occurrences {
+        let hosts = occurrence.hosts.filter { $0.index < recording.processes.count }.map {
+          recording.processes[$0.index]
+        }
+        all.append((occurrence.from, hosts.joined(separator: ","), "“\(fault.name)” begins", true))
+        guard let end = occurrence.until, end > occurrence.from else { continue }
+        all.append((end, hosts.joined(separator: ","), "“\(fault.name)” ends", true))
+      }
+    }
+    all += recording.output.lines.map { ($0.at, recording.processes[$0.process], $0.text, $0.isHighlighted) }
+    // The output of real clients has their operations.
+    for event in recording.output.lines.isEmpty ? recording.history : [] where event.kind == .invoke {
+      let fields = event.fields.map { "\($0.name) \($0.value)" }.joined(separator: ", ")
+      all.append((event.at, recording.processes[event.process], "\(event.name) \(fields)", false))
+    }
+    let within = all.filter { $0.at > from && $0.at <= until }
+    let chosen = (within.filter { !$0.matters }.sorted { $0.at < $1.at } + within.filter(\.matters)).suffix(
+      Self.mostEvents)
+    events = chosen.sorted { $0.at < $1.at }.map { ($0.at, $0.host, String($0.text.prefix(200))) }
+  }
+}

@@ -1,0 +1,76 @@
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineScenarios
+
+extension MachineSystem: MachineAccess {
+  func attach(_ words: [String], to process: Int) -> (any AttachedCommand)? {
+    let host = hosts[process]
+    guard host.image != nil else { return nil }
+    let command = UserCommand(words)
+    host.isVisited = host.role == nil
+    host.tasks.append(command)
+    return command
+  }
+
+  func dumpCrashes(of process: Int, into folder: String) {
+    let host = hosts[process]
+    host.crashFolder = folder
+    host.observer.inspectCrash = { [unowned host] in
+      do { host.crashStacks += try $0.dump(into: folder, host.image) } catch { host.crashStacks += "\(error)\n" }
+    }
+  }
+
+  func dump(_ process: Int, into folder: String) throws -> String {
+    let host = hosts[process]
+    try host.disk?.folder.copy(to: "\(folder)/disk")
+    return try (host.virtual?.processes ?? []).reduce(host.crashStacks) {
+      $0 + (try $1.dump(into: folder, host.image))
+    }
+  }
+}
+
+private final class UserCommand: HostTask, AttachedCommand {
+  private let words: [String]
+  private var process: VirtualProcess?
+  private var (output, errors) = ([UInt8](), [UInt8]())
+  private(set) var end: (code: Int32, reason: String?)?
+
+  init(_ words: [String]) { self.words = words }
+
+  var deadline: Instant { process == nil ? .zero : .never }
+  var waitsForInput: Bool { process?.waitsForInput ?? false }
+
+  func advance(on host: MachineHost) -> Bool {
+    do {
+      process =
+        try process
+        ?? host.program.launch(.list(words), number: .max, hasInput: true, mergesOutput: false, on: host)
+        as? VirtualProcess
+    } catch {
+      end = (127, "\(error)")
+    }
+    output += process?.takeBytes(of: 1) ?? []
+    errors += process?.takeBytes(of: 2) ?? []
+    switch process?.end {
+    case nil: break
+    case .exited(let code): end = (code, nil)
+    case .killed(let signal): end = (128 + signal, nil)
+    case let other?: end = (2, "the command \(other)")
+    }
+    if end != nil { process = nil }
+    return end == nil
+  }
+
+  func end(on host: MachineHost) {
+    process = nil
+    end = (137, "\(host.name) has gone down")
+  }
+
+  func takeOutput() -> (output: [UInt8], errors: [UInt8]) {
+    (exchange(&output, with: []), exchange(&errors, with: []))
+  }
+
+  func write(_ line: [UInt8]?) {
+    if let line { process?.write(line) } else { process?.closeInput() }
+  }
+}

@@ -1,0 +1,76 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlineSystem
+
+/// What a program states about itself, as one JSON object in either of two forms:
+///
+///     {"assert": "always", "name": "one owner", "condition": false, "details": {"owners": 2}}
+///     {"antithesis_assert": {"assert_type": "always", "message": "one owner", "hit": true, "condition": false, …}}
+enum ProgramAssertion {
+  /// - Parameter property: the kind and the name, such as `sometimes: a leader is elected`.
+  case broken(property: String, detail: String)
+  /// - Parameter holds: false if it is only declared, or if its condition was not true.
+  case awaited(property: String, holds: Bool)
+  /// One that is never reached proves nothing, and is no failure either.
+  case optional
+  /// With words that follow the name of the host.
+  case malformed(String)
+
+  private static let kinds = ["always", "sometimes", "reachable", "unreachable"]
+
+  /// Whether the line is a message of an SDK that says nothing about the program's state.
+  static func isBookkeeping(_ line: String) -> Bool {
+    let start = line.prefix(30)
+    return line.allSatisfy(\.isWhitespace) || start.contains(#""antithesis_sdk""#)
+      || start.contains(#""antithesis_guidance""#)
+  }
+
+  /// nil if the line is about something else. Text before the object is ignored, such as that of a logger or of another stream.
+  init?(_ whole: String) {
+    // Servers write many lines.
+    guard let start = whole.utf8.firstIndex(of: UInt8(ascii: "{")),
+      whole.utf8[start...].firstRange(of: #"assert""#.utf8) != nil
+    else { return nil }
+    let line = String(whole[start...])
+    func refusal(_ expected: String) -> Self {
+      .malformed("wrote the assertion '\(line.prefix(200))'; expected \(expected)")
+    }
+    guard let json = Value(line: line) else {
+      guard whole.hasPrefix(#"{"assert""#) || whole.hasPrefix(#"{"antithesis_assert""#) else { return nil }
+      self = refusal("a JSON object")
+      return
+    }
+    guard let body = json["antithesis_assert"] ?? (json["assert"] == nil ? nil : json) else { return nil }
+    let mustBeHit = body["must_hit"] != .truth(false)
+    var kind = (body["assert"] ?? body["assert_type"])?.text ?? ""
+    if kind == "reachability" { kind = mustBeHit ? "reachable" : "unreachable" }
+    guard Self.kinds.contains(kind), let name = (body["name"] ?? body["message"] ?? body["id"])?.text else {
+      self = refusal("one of always, sometimes, reachable and unreachable, with a name")
+      return
+    }
+    let isHit = body["hit"] != .truth(false)
+    let condition = kind.hasSuffix("reachable") ? .truth(kind == "reachable") : body["condition"]
+    guard !isHit || condition == .truth(true) || condition == .truth(false) else {
+      self = refusal("true or false in `condition`")
+      return
+    }
+    let (property, holds) = ("\(kind): \(name.prefix(200))", isHit && condition == .truth(true))
+    if isHit, !holds, kind != "sometimes" {
+      self = .broken(property: property, detail: Self.evidence(in: body))
+    } else {
+      self = kind == "unreachable" || !mustBeHit ? .optional : .awaited(property: property, holds: holds)
+    }
+  }
+
+  /// ` in grant (lock.c:7), with {"owners":2}`
+  private static func evidence(in body: Value) -> String {
+    let location = body["location"]
+    let function = location?["function"]?.text.flatMap { $0.isEmpty ? nil : " in \($0)" } ?? ""
+    let line = location?["begin_line"]?.integer.map { ":\($0)" } ?? ""
+    let file = (location?.text ?? location?["file"]?.text).map { " (\($0)\(line))" } ?? ""
+    let details = body["details"].flatMap {
+      $0 == .null || $0 == .map([:]) ? nil : ", with \($0.json.prefix(1_000))"
+    }
+    return function + file + (details ?? "")
+  }
+}

@@ -1,0 +1,80 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineSockets
+import FaultlineSystem
+import FaultlineWorld
+
+/// Receives OTLP/HTTP on the node itself, as the agent of a collector would. It keeps spans, and drops metrics and logs.
+final class TraceReceiver: HostTask {
+  private static let port: UInt16 = 4_318
+  /// The variables of OpenTelemetry's SDKs. By default they would keep spans for five seconds, and lose them in a crash.
+  static let environment = [
+    "OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:\(port)", "OTEL_EXPORTER_OTLP_PROTOCOL": "http/protobuf",
+    "OTEL_BSP_SCHEDULE_DELAY": "200",
+  ]
+
+  private var listener: Int?
+  private var connections: [HTTPConnection] = []
+  var deadline: Instant { listener == nil ? .zero : .never }
+
+  /// The header `traceparent` of an operation (W3C Trace Context, section 3.2).
+  static func context(of request: RequestID) -> String {
+    let number = String(request.rawValue, radix: 16)
+    return "00-\(ExportedTelemetry.operationTrace)\(String(repeating: "0", count: 16 - number.count))\(number)"
+      + "-\(ExportedTelemetry.operationTrace)-01"
+  }
+
+  func advance(on host: MachineHost) throws -> Bool {
+    let socket = try listener ?? listen(on: &host.network.stack)
+    listener = socket
+    while let (new, _) = try? host.network.stack.accept(socket) { connections.append(HTTPConnection(new)) }
+    for place in connections.indices.reversed() {
+      while let request = connections[place].exchange(on: &host.network.stack) {
+        answer(request, over: &connections[place], on: host)
+      }
+      if connections[place].isAtEnd { host.network.stack.close(connections.remove(at: place).socket) }
+    }
+    return true
+  }
+
+  private func listen(on stack: inout NetworkStack) throws -> Int {
+    var options = SocketOptions()
+    (options.reusesAddress, options.takesIPv6) = (true, true)
+    let socket = stack.open(isStream: true)
+    stack.configure(socket, options)
+    try stack.bind(socket, to: SocketAddress(ip: SocketAddress.any, port: Self.port))
+    try stack.listen(socket, backlog: 128)
+    return socket
+  }
+
+  private func answer(
+    _ request: HTTPConnection.Message, over connection: inout HTTPConnection, on host: MachineHost
+  ) {
+    let isJSON = request.headers["content-type"]?.hasPrefix("application/json") ?? false
+    var status = "200 OK"
+    if request.start.hasPrefix("POST /v1/traces") {
+      // Both encodings become the same JSON, without the fields that the receiver does not know.
+      let bytes =
+        isJSON
+        ? Value(line: String(decoding: request.body, as: UTF8.self)).map(OTLPMessage.traces.encode) : request.body
+      if let decoded = bytes.flatMap({ OTLPMessage.traces.decode($0[...]) }) {
+        host.statements.spans += decoded["resourceSpans"]?.elements ?? []
+      } else {
+        status = "400 Bad Request"
+      }
+    } else if !request.start.hasPrefix("POST /v1/") {
+      status = "404 Not Found"
+    }
+    if status != "200 OK" {
+      host.statements.complaints.append(
+        "sent '\(request.start.prefix(80))' to its receiver of traces; expected OTLP/HTTP in protobuf or JSON")
+    }
+    let (type, body) = isJSON ? ("application/json", "{}") : ("application/x-protobuf", "")
+    connection.send("HTTP/1.1 \(status)", ["Content-Type: \(type)", "Content-Length: \(body.count)"], body: body)
+  }
+
+  func end(on host: MachineHost) {
+    for socket in connections.map(\.socket) + (listener.map { [$0] } ?? []) { host.network.stack.close(socket) }
+  }
+}

@@ -1,0 +1,123 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineWorld
+
+/// What a host offers to its role and its tasks.
+extension MachineHost {
+  /// How many lines a process may write in one virtual second.
+  private static let mostLines = 200_000
+  /// How long after an error of its disk a program may exit.
+  private static let timeToExit = Nanoseconds.seconds(10)
+
+  /// Replaces the placeholders in a text.
+  func expand(_ text: String, _ more: [String: String] = [:]) -> String {
+    expandLists(text).replacingPlaceholders { more[$0] ?? placeholders[$0] }
+  }
+
+  func expandLists(_ text: String) -> String { text.replacingLists { cluster.list($0, for: index, life.absent) } }
+
+  /// Replaces the placeholders in a regular expression by patterns for their values.
+  func pattern(_ text: String) -> TextPattern? {
+    // The address 10.0.0.1 must not match 10.0.0.10.
+    TextPattern(text.replacingPlaceholders { placeholders[$0].map { #"(?<!\d)\Q\#($0)\E(?!\d)"# } })
+  }
+
+  /// Lets the processes run in this step.
+  func wake() { runAt = clock }
+
+  /// Starts a process, which runs in this step.
+  ///
+  /// - Parameter number: tells the processes of an incarnation apart, so that each has its own random numbers.
+  func launch(_ command: ProcessCommand, number: UInt64, hasInput: Bool, mergesOutput: Bool) throws
+    -> any HostedProcess
+  {
+    guard let machine else { preconditionFailure("a host starts before its processes") }
+    var command = command
+    let path = command.environment["PATH"] ?? ""
+    command.words[0] = image?.program(command.words[0], searching: path) ?? command.words[0]
+    if case .shared(let run) = kind { command.environment["TMPDIR"] = run.temporaryFolder(for: name) }
+    if case .realTime(let run, _) = kind { command.environment["TMPDIR"] = run.temporaryFolder(for: name) }
+    var digest = Digest()
+    digest.fold(seed, number)
+    runAt = clock
+    return try machine.start(command, seed: digest.words.low, hasInput: hasInput, mergesOutput: mergesOutput)
+  }
+
+  /// Writes a line to the input of a process, which reads it in this step.
+  func write(_ line: [UInt8], to process: any HostedProcess) {
+    process.write(line)
+    runAt = clock
+  }
+
+  func send(_ line: LineMessage, to receiver: Endpoint) { effects.send(.line(line), to: receiver) }
+
+  /// Begins an operation that the client has chosen, and returns its number.
+  func begin(_ operation: Operation) -> RequestID {
+    let clients = cluster.names.count - cluster.nodes
+    let request = RequestID(operations * UInt64(clients) + UInt64(index - cluster.nodes))
+    operations += 1
+    effects.append(.begin(request, Boxed(operation)))
+    return request
+  }
+
+  /// Takes the assertion that a line of output states. Returns false if it is about something else.
+  @discardableResult
+  func takeAssertion(in line: String) -> Bool {
+    guard let assertion = ProgramAssertion(line) else { return false }
+    statements.assertions.append(assertion)
+    return true
+  }
+
+  /// Writes a remark of the host, which no verdict quotes as the output of a program.
+  func note(_ text: String) { effects.append(.output("(\(text))", isHighlighted: true)) }
+
+  func log(_ line: String, isHighlighted: Bool = false) throws {
+    effects.append(.output(line, isHighlighted: isHighlighted))
+    recentOutput.append(line, at: clock)
+    let second = clock.nanoseconds / 1_000_000_000
+    if second != flood.second { flood = (second, 0) }
+    flood.lines += 1 + line.utf8.count / 500
+    guard flood.lines > Self.mostLines else { return }
+    throw ProcessFailure(
+      limit: "the amount of output", "wrote more than \(Self.mostLines) lines, or 100 MB, in one virtual second")
+  }
+
+  // MARK: The end of a process
+
+  /// A program that cannot write, or whose files are damaged, is right to exit or to abort, but not to crash in another way.
+  var hasDiskError: Bool { isDamaged || diskErrorAt.map { clock - $0 <= Self.timeToExit } ?? false }
+
+  /// Throws if a process of the program has crashed, or has reported a defect in these lines, and was not allowed to.
+  ///
+  /// - Returns: whether an allowed crash has ended the program.
+  func judgeCrashes(of process: any HostedProcess, _ lines: [String], allowed: [TextPattern]) throws -> Bool {
+    let crashes = lines.compactMap(ProcessCrash.init(reportedIn:)) + process.takeCrashes()
+    for crash in crashes {
+      let isAllowed = crash.isAllowed(by: allowed) || crash.isAbort && hasDiskError
+      let failure = isAllowed ? nil : recentOutput.failure(after: crash, of: process, at: clock)
+      try log("(\(crash.description))", isHighlighted: true)
+      if let failure { throw failure }
+    }
+    return crashes.contains(where: \.endsProgram)
+  }
+
+  /// Ends the incarnation after the end of its program.
+  ///
+  /// - Parameter subject: words before the description of the end.
+  func exit(after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, subject: String = "") throws {
+    guard isAllowed || hasDiskError, end.limit == nil else {
+      throw failure(after: end, of: process, subject: subject)
+    }
+    try log("(the process \(end))", isHighlighted: true)
+    throw AllowedExit()
+  }
+
+  /// Describes the end of a process that should not have ended, with what may have caused it.
+  func failure(after end: ProcessEnd, of process: any HostedProcess, subject: String = "") -> ProcessFailure {
+    var remarks = end == .exited(0) ? ["A server has to stay in the foreground"] : []
+    if let refusal = network.refusal { remarks.append("It had tried to \(refusal)") }
+    return recentOutput.failure(
+      after: end, of: process, subject: subject, remarks: remarks, isIsolated: image != nil, at: clock)
+  }
+}

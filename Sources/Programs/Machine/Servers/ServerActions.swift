@@ -1,0 +1,284 @@
+import FaultlineLanguage
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorld
+
+/// One thing that an operator does, as a scenario has it. Each kind uses only some of the properties.
+struct OperatorStep: Hashable, Sendable {
+  enum Kind: String, CaseIterable, Sendable { case run, signal, stop, start, retire, files, wait }
+
+  enum Signal: String, CaseIterable, Sendable {
+    case hangUp = "HUP"
+    case interrupt = "INT"
+    case quit = "QUIT"
+    case kill = "KILL"
+    case user1 = "USR1"
+    case user2 = "USR2"
+    case terminate = "TERM"
+    case resume = "CONT"
+    case stop = "STOP"
+    case windowChange = "WINCH"
+
+    var number: Int32 { [1, 2, 3, 9, 10, 12, 15, 18, 19, 28][Self.allCases.firstIndex(of: self) ?? 0] }
+    var asksToEnd: Bool { [.interrupt, .quit, .kill, .terminate].contains(self) }
+  }
+
+  var kind: Kind
+  /// nil for the node whose turn it is.
+  var hosts: Selector?
+  var command = ServerCommand.text("")
+  var retries = false
+  var signal = Signal.terminate
+  var process: String?
+  /// The limit of `stop`, or the length of `wait`.
+  var time = Nanoseconds.seconds(10)
+  var variant: Int?
+  var files: [String: String] = [:]
+
+  fileprivate var actionKind: ActionStep.Kind {
+    switch kind {
+    case .run, .signal, .files: .order(self, endsServer: kind == .signal && signal.asksToEnd)
+    case .stop: .stop(ServerStop(signal: signal.number, within: time))
+    case .start: .start(variant: variant)
+    case .retire: .retire
+    case .wait: .wait(time)
+    }
+  }
+}
+
+extension OperatorStep: AdministratorCommand {
+  var summary: String {
+    switch kind {
+    case .run: "run “\(command.line.count > 60 ? command.line.prefix(59) + "…" : command.line[...])”"
+    case .signal: "send SIG\(signal.rawValue)"
+    case .files: "write \(files.keys.sorted().joined(separator: ", "))"
+    case .stop, .start, .retire, .wait: kind.rawValue
+    }
+  }
+
+  func fold(into digest: inout Digest) { digest.fold(bytes: Array(summary.utf8)) }
+}
+
+// MARK: - Keys
+
+extension OperatorStep {
+  fileprivate static func stopKeys() -> [Key<Self>] {
+    [
+      Key("signal", \.signal, .word, "The signal that asks the server to stop, without `SIG`."),
+      Key("within", \.time, .positiveDuration, "After this time, a server that has not stopped is killed."),
+    ]
+  }
+
+  fileprivate static func variantKey(_ context: FaultContext) -> Key<Self> {
+    Key(
+      "variant", \.variant, .variant(context), "The variant in `cluster.variants` that the node runs from now on."
+    )
+    .otherwise("unchanged")
+  }
+
+  /// - Parameter isAlone: false for one of several `steps`, which need not name its nodes.
+  fileprivate static func section(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Section<Self> {
+    let placeholders = Placeholders(nodes: context.hosts.nodes, more: ["node", "node.ip"])
+    let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(context, unless: kind == .run)
+    let nodes = Key<Self>("nodes", \.hosts, selector, kind == .run ? "The nodes or clients." : "The nodes.")
+    let (explanation, keys): (String, [Key<Self>]) =
+      switch kind {
+      case .run:
+        (
+          "A command runs on nodes or clients, with their environment. The action fails unless it exits with 0.",
+          [
+            Key("command", \.command, placeholders.command, "The command.").required,
+            Key("retry", \.retries, .flag, "Whether it runs again every 500ms until it succeeds."),
+          ]
+        )
+      case .signal:
+        (
+          "Servers get a signal. After `TERM`, `INT`, `QUIT` or `KILL` they may exit, and then start again at once.",
+          [
+            Key("name", \.signal, .word, "The signal, such as `HUP` or `USR1`.").required,
+            Key("process", \.process, .text, "One of the node's further `processes`.").otherwise("the server"),
+          ]
+        )
+      case .stop:
+        ("Servers are asked to stop, and start again when the fault ends. Their machines go on.", stopKeys())
+      case .start:
+        ("Nodes that are `absent` or retired start. The action ends when they are ready.", [variantKey(context)])
+      case .retire, .wait: ("Nodes are switched off for good. Clients and selectors pass over them.", [])
+      case .files:
+        (
+          "Files in `/data` are replaced, durably.",
+          [Key("write", \.files, placeholders.files, "Their names and texts: `{server.conf: text}`.").required]
+        )
+      }
+    return Section(explanation, Self(kind: kind)) { [isAlone ? nodes.required : nodes] + keys }
+  }
+
+  /// The map of a step, or only its nodes if it needs nothing else.
+  fileprivate static func format(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Format<Self> {
+    guard kind != .wait else {
+      let duration = Format<Nanoseconds>.positiveDuration
+      return Format(
+        read: { field throws(ScenarioError) in Self(kind: .wait, time: try duration.read(field)) },
+        write: { duration.write($0.time) }, schema: duration.schema)
+    }
+    let section = section(kind, context, isAlone: isAlone)
+    guard !section.keys.dropFirst().contains(where: \.isRequired) else { return section.format }
+    return Format(
+      read: { field throws(ScenarioError) in
+        guard
+          field.entries?.allSatisfy({ ["random", "zone", "rack", "role", "select"].contains($0.key) }) != false,
+          field.entries?.isEmpty != true
+        else { return try section.read(field) }
+        var step = section.standard
+        try section.keys[0].read(field, &step)
+        return step
+      },
+      write: section.format.write, schema: ["anyOf": [section.schema, section.keys[0].schema]])
+  }
+
+  /// A list of steps such as `[stop, {run: {command: restore}}, start]`.
+  fileprivate static func list(_ context: FaultContext) -> Format<[Self]> {
+    let formats = Kind.allCases.map { (name: $0.rawValue, format: format($0, context, isAlone: false)) }
+    let (names, words) = (formats.map(\.name), ["stop", "start", "retire"])
+    let maps = formats.map { ScenarioSchema.map("A step.", required: [$0.name], [($0.name, $0.format.schema)]) }
+    return Format(
+      read: { field throws(ScenarioError) in
+        let elements = try field.oneOrMore("a list of steps")
+        let steps = try elements.map { element throws(ScenarioError) in
+          guard element.entries != nil else {
+            return Self(kind: Kind(rawValue: try element.word(of: words)) ?? .stop)
+          }
+          let (name, inner) = try FieldReader(element.value, name: element.name, keys: names).exactlyOne(of: names)
+          return try formats[names.firstIndex(of: name) ?? 0].format.read(inner)
+        }
+        let stops = steps.filter { $0.kind == .stop }
+        guard stops.allSatisfy({ $0.signal == stops[0].signal && $0.time == stops[0].time }) else {
+          throw field.error("the steps stop servers in different ways; expected one `signal` and one `within`")
+        }
+        return steps
+      },
+      write: { steps in
+        Spelling.list(
+          steps.map { step in
+            Spelling.map(formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
+          })
+      },
+      schema: ["type": "array", "items": ["anyOf": .list(maps + [["enum": .words(words)]])]])
+  }
+}
+
+extension Format<Selector> {
+  fileprivate func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
+    checked { selector, field throws(ScenarioError) in
+      guard !allowsClients, context.hosts.hasClients(selector) else { return }
+      throw field.mismatch(expected: "nodes: a client has no server")
+    }
+  }
+}
+
+// MARK: - Faults
+
+/// An action for the program `server`.
+protocol ServerAction: Action {}
+
+extension ServerAction {
+  static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
+    guard context.hosts.program.name != ServerSettings.name else { return }
+    throw field.keyError("this action is for the program 'server'; remove it")
+  }
+}
+
+extension ServerSettings {
+  static let actions: [any Fault.Type] = [
+    SingleStep<Run>.self, SingleStep<Signal>.self, SingleStep<Stop>.self, SingleStep<Start>.self,
+    SingleStep<Retire>.self, SingleStep<Files>.self, Upgrade.self, Steps.self,
+  ]
+
+  // Each kind of fault has to be a type.
+  private enum Run: StepName { static let kind = OperatorStep.Kind.run }
+  private enum Signal: StepName { static let kind = OperatorStep.Kind.signal }
+  private enum Stop: StepName { static let kind = OperatorStep.Kind.stop }
+  private enum Start: StepName { static let kind = OperatorStep.Kind.start }
+  private enum Retire: StepName { static let kind = OperatorStep.Kind.retire }
+  private enum Files: StepName { static let kind = OperatorStep.Kind.files }
+}
+
+private protocol StepName: Sendable {
+  static var kind: OperatorStep.Kind { get }
+}
+
+/// All hosts take one step at the same time.
+private struct SingleStep<Name: StepName>: ServerAction {
+  static var key: String { Name.kind.rawValue }
+  static var blank: Self { Self(step: OperatorStep(kind: Name.kind, hosts: .random)) }
+  var step: OperatorStep
+
+  var hosts: Selector {
+    get { step.hosts ?? .random }
+    set { step.hosts = newValue }
+  }
+  var steps: [ActionStep] { [ActionStep(step.actionKind, on: nil)] }
+  var takesTurns: Bool { false }
+  var lasts: Bool { Name.kind == .stop }
+
+  static func keys(_ context: FaultContext) -> [Key<Self>] {
+    let section = OperatorStep.section(Name.kind, context, isAlone: true)
+    let format = OperatorStep.format(Name.kind, context, isAlone: true)
+    return [Key(key, \.step, format, section.explanation).listing(section).page("clusters.md#actions")]
+  }
+
+  func name(_ hosts: Hosts) -> String {
+    let preposition = [.run: " on", .signal: " to", .files: " on"][step.kind] ?? ""
+    return "\(step.summary)\(preposition) \(hosts.name(self.hosts))"
+  }
+}
+
+private struct Upgrade: ServerAction {
+  static let key = "upgrade"
+  static let blank = Upgrade(hosts: .all)
+  var hosts: Selector
+  var stop = OperatorStep(kind: .stop)
+  var start = OperatorStep(kind: .start)
+
+  var steps: [ActionStep] { [stop, start].map { ActionStep($0.actionKind, on: nil) } }
+  var takesTurns: Bool { true }
+  var lasts: Bool { false }
+
+  static func keys(_ context: FaultContext) -> [Key<Self>] {
+    settings("One server after another is stopped and started again. The next one follows when it is ready.") {
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes.").required
+      OperatorStep.variantKey(context).within(\Self.start)
+      OperatorStep.stopKeys().map { $0.within(\Self.stop) }
+    }.map { $0.page("clusters.md#actions") }
+  }
+
+  func name(_ hosts: Hosts) -> String {
+    "upgrade of \(hosts.name(self.hosts))" + (start.variant.map { " to \(hosts.variants[$0])" } ?? "")
+  }
+}
+
+private struct Steps: ServerAction {
+  static let key = "steps"
+  static let blank = Steps(hosts: .random)
+  var hosts: Selector
+  var list: [OperatorStep] = []
+
+  var steps: [ActionStep] { list.map { ActionStep($0.actionKind, on: $0.hosts) } }
+  var takesTurns: Bool { true }
+  var lasts: Bool { false }
+
+  static func keys(_ context: FaultContext) -> [Key<Self>] {
+    settings("Several actions in order, for one node after another. Each begins when the one before it has ended.")
+    {
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes.").required
+      Key(
+        "do", \.list, OperatorStep.list(context),
+        "The steps: `run`, `signal`, `stop`, `start`, `retire`, `files` and `wait`. One without `nodes` is for the node whose turn it is."
+      ).required
+    }.map { $0.page("clusters.md#actions") }
+  }
+
+  func name(_ hosts: Hosts) -> String {
+    "\(list.map(\.kind.rawValue).joined(separator: ", ")) for \(hosts.name(self.hosts))"
+  }
+}

@@ -1,0 +1,57 @@
+// What the library's caller can learn about the threads of a machine between two turns.
+
+#include "../host.h"
+#if IS_SUPPORTED
+#include <sys/ioctl.h>
+
+static vt_thread describe_thread(const thread *each) {
+  vt_thread described = {
+    .pid = each->process->pid, .tid = each->tid, .shown_pid = each->process->shown_pid, .shown_tid = each->shown_tid,
+    .call = each->call.is_pending ? (int)each->call.number : -1,
+  };
+  _Static_assert(sizeof described.registers == sizeof(struct user_regs_struct), "the layouts are the same");
+  ptrace(PTRACE_GETREGS, each->tid, 0, described.registers);
+  return described;
+}
+
+size_t vt_list_threads(const vt_machine *machine, vt_thread *room, size_t count) {
+  for (size_t place = 0; place < MIN(count, machine->thread_count); place++) {
+    room[place] = describe_thread(machine->threads[place]);
+  }
+  return machine->thread_count;
+}
+
+void report_crash(const thread *self, int signal) {
+  bool is_defect = signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGILL || signal == SIGFPE;
+  vt_thread crashed = describe_thread(self);
+  if (is_defect) self->machine->observer.take_crash(self->machine->observer.context, &crashed, signal);
+}
+
+bool vt_waits_for_input(const vt_machine *machine, const vt_program *program) {
+  const inode *input = program->streams[0].inode;
+  int unread = 0;
+  if (!input || program->streams[0].pending.count || ioctl(program->streams[0].pipe, FIONREAD, &unread) || unread) return false;
+  for (size_t place = 0; place < machine->thread_count; place++) {
+    const thread *each = machine->threads[place];
+    for (nfds_t file = 0; each->waits == FILES && file < each->file_count; file++) {
+      struct stat status;
+      if (!fstat(each->copies[file].fd, &status) && status.st_ino == input->number && status.st_dev == input->device) return true;
+    }
+  }
+  return false;
+}
+
+void vt_close_input(vt_program *program) {
+  if (!program->streams[0].inode) return;
+  close(program->streams[0].pipe);
+  program->streams[0].inode = NULL;
+  program->streams[0].pending.count = 0;
+}
+
+void vt_reseed(vt_machine *machine, uint64_t seed) {
+  for (vt_program *program = machine->programs; program; program = program->next) {
+    program->random ^= seed;
+    program->shuffle ^= seed;
+  }
+}
+#endif
