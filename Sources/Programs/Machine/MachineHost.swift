@@ -266,7 +266,7 @@ final class MachineHost: @unchecked Sendable {
       try start(recovered)
       firstStart = firstStart ?? clock
       begin(makeRole())
-      tasks += isVisited ? [] : program.listeners
+      tasks += isVisited ? [] : program.listeners(isClient: index >= cluster.nodes)
     case .message(.packet(let message), _): network.stack.receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
     case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)

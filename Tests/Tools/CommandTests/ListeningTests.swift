@@ -60,6 +60,15 @@ struct ListeningTests {
     #expect(up == ["1.0", "1.0", "0.0", "1.0", "1.0", "1.0"])
   }
 
+  @Test("Clients are not scraped")
+  func clients() throws {
+    let place = try serving("jobs 7\n")
+    let client = "cluster.server.client={get: {command: 'true'}, put: {command: 'true'}}"
+    _ = try place.run(client, "workload={type: register, rate: 5/s}")
+    let up = try place.file("metrics.om").split(separator: "\n").filter { $0.hasPrefix("up{") }
+    #expect(!up.isEmpty && up.allSatisfy { $0.contains(#"instance="n1""#) })
+  }
+
   @Test("A scrape that is not in the format of Prometheus is told with its first wrong line")
   func wrongScrape() throws {
     let answer = try serving("<html>\n").run()

@@ -54,9 +54,9 @@ extension ServerSettings {
       return environment.merging(usual) { own, _ in own }
     }
 
-    /// New tasks that take the server's metrics and traces.
-    var listeners: [any HostTask] {
-      (metrics.map { [Scraper($0)] } ?? []) + (exportsTraces ? [TraceReceiver()] : [])
+    /// New tasks that take metrics and traces. A client has the settings of its servers, but nothing to scrape.
+    func listeners(isClient: Bool) -> [any HostTask] {
+      (metrics.flatMap { isClient ? nil : [Scraper($0)] } ?? []) + (exportsTraces ? [TraceReceiver()] : [])
     }
 
     /// Starts a command with this environment.
