@@ -18,6 +18,8 @@ package struct Run: Sendable {
   package let digests: Bool
   /// Whether the abstract states are collected, which makes a run several times slower.
   package let coverage: Bool
+  /// Whether an action may fail, and the place of a fault need not be reached, because nobody has chosen them with care.
+  package var faultsMayMiss = false
 
   /// Two billion events take hours of real time, so ordinary runs do not reach this limit.
   package static let standardBudget: UInt64 = 2_000_000_000
@@ -207,7 +209,7 @@ package struct Run: Sendable {
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
     let unread = clients.doubts(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
-    let failed = recording.failedActions
+    let failed = faultsMayMiss ? [] : recording.failedActions + (processes?.missedPlaces ?? [])
     var doubts =
       isComplete ? failed + (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) + unread : []
     // The other doubts tell why the workload could show nothing.

@@ -45,6 +45,7 @@ extension Scenario {
     Key("telemetry", \.telemetry, TelemetrySettings.keys.format, TelemetrySettings.keys.explanation)
       .listing(TelemetrySettings.keys).written { $0.telemetry != TelemetrySettings() }
     Key("sweep", ScenarioSchema.sweep, "The seeds and settings that a sweep runs; a single run ignores them.")
+    Key("hunt", HuntPlan.keys)
   } check: { scenario, fields throws(ScenarioError) in
     guard let healAt = fields.optional("heal_at") else {
       // 80 % of the duration. It divides before it multiplies, so that long durations cannot overflow.

@@ -4,6 +4,19 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension ScenarioReader {
+  package static func faultContext(of scenario: Scenario, _ hosts: Hosts? = nil) -> FaultContext {
+    FaultContext(
+      hosts: hosts ?? scenario.hosts, links: LinkKinds(scenario.network).all, resources: scenario.resources,
+      span: FaultSpan(duration: scenario.duration, healAt: scenario.healAt))
+  }
+
+  /// Reads one fault, such as `{at: 1s, crash: n1}`.
+  package static func fault(text: String, _ context: FaultContext) throws(ScenarioError) -> PlannedFault? {
+    guard let tree = try YAMLTree.read(text: text, file: "<fault>") else { return nil }
+    let field = Field(name: "fault", keyPlace: tree.place, value: tree)
+    return try fault(field, FaultTerms.once(context.hosts), context, position: 1)
+  }
+
   static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
     var faults: [PlannedFault] = []
     var seen: Set<UInt32> = []
@@ -147,7 +160,7 @@ extension ScenarioReader {
         oneAtATime: terms.oneAtATime))
   }
 
-  private static func branch(_ element: Field, _ limit: Nanoseconds, _ context: FaultContext) throws(ScenarioError)
+  static func branch(_ element: Field, _ limit: Nanoseconds, _ context: FaultContext) throws(ScenarioError)
     -> PlannedFault.Branch
   {
     let keys = FaultTerms.branch.names + Grammar.actions + Grammar.modes.map(\.mode)

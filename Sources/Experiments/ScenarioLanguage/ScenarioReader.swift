@@ -92,9 +92,9 @@ package enum ScenarioReader {
     }
 
     let faults = fields.optional("faults")
-    scenario.faults = try self.faults(
-      faults,
-      FaultContext(hosts: hosts, links: LinkKinds(scenario.network).all, resources: scenario.resources, span: span))
+    let context = faultContext(of: scenario, hosts)
+    scenario.faults = try self.faults(faults, context)
+    if let hunt = fields.optional("hunt") { scenario.hunt = try HuntPlan(hunt, context) }
     if cluster.program.kind.usesRealProcesses { try refuseMisdirection(scenario, fields) }
     for (fault, field) in zip(scenario.faults, try faults?.list("a list of faults") ?? []) {
       if let place = fault.place { try cluster.program.processes?.check(place, field.inner("when") ?? field) }

@@ -33,6 +33,7 @@ package enum ScenarioWriter {
     if !measures.isEmpty { lines.add("measures", Spelling.map(measures)) }
     lines.expectations(scenario.expectations)
     if let sweep = scenario.sweep { lines.add("sweep", Spelling.sweep(sweep)) }
+    if scenario.hunt != nil { lines.add("hunt", scenario.huntText) }
     return lines.text
   }
 }
@@ -149,10 +150,7 @@ private struct Lines {
         (terms.swarms, terms.oneAtATime) = (nemesis.swarms, nemesis.oneAtATime)
         item(FaultTerms.repeating.write(terms))
         open("one_of", level: 2)
-        for branch in nemesis.branches {
-          let terms = FaultTerms(length: branch.duration > .zero ? branch.length : nil, weight: branch.weight)
-          item(Spelling.map(branch.action.fault.written(context) + FaultTerms.branch.write(terms)), level: 3)
-        }
+        for branch in nemesis.branches { item(Spelling.branch(branch, context), level: 3) }
       }
     }
   }

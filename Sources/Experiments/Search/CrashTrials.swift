@@ -37,13 +37,6 @@ package struct CrashTrials: Sendable {
       chosen += new.reversed().map { (point, $0.survival) }
     }
     let (hosts, id) = (run.scenario.hosts, (run.scenario.faults.map(\.id).max() ?? 0) + 1)
-    // A crash is bound to change measures such as availability.
-    let expectations = run.scenario.expectations.filter {
-      switch $0 {
-      case .measure, .sometimes: false
-      default: true
-      }
-    }
     trials = chosen.reversed().map { point, survival in
       let nodes = Selector.hosts(point.place.nodes)
       let action = survival.map { FaultAction.power(nodes, keeping: $0) } ?? .crash(nodes)
@@ -53,7 +46,7 @@ package struct CrashTrials: Sendable {
       let scenario = run.scenario.changed {
         $0.faults.append(fault)
         $0.seed = run.seed
-        $0.expectations = expectations.isEmpty ? [.safety] : expectations
+        $0.expectations = $0.expectationsUnderAnyFault
       }
       return Trial(
         at: point.at, scenario: scenario, name: fault.name + (survival.map { ", keeps: \($0.word)" } ?? ""))
@@ -64,9 +57,7 @@ package struct CrashTrials: Sendable {
 extension RunResult {
   /// The verdict on a trial. Its crash may keep the scenario's own faults from having an effect, which is no shortcoming.
   package var trialVerdict: Verdict {
-    let hasServed = recording.history.isEmpty || recording.history.contains { $0.kind == .outcome(.ok) }
-    let isJudged = stop == .reached && hasServed && findings.allSatisfy { $0.outcome == .held }
-    return verdict == .inconclusive && isJudged && recording.faults.last?.hadEffect == true ? .pass : verdict
+    verdict == .inconclusive && isJudged && recording.faults.last?.hadEffect == true ? .pass : verdict
   }
 
   /// What failures with one cause are likely to have in common; nil if the run has not failed.

@@ -100,7 +100,8 @@ struct CrashesCommand: AsyncParsableCommand {
     }
     if count { return }
     let folder = out ?? "results/crashes/\(first.scenario.name)"
-    let log = try TrialLog(in: folder, shard, identity: identity(of: first), isFresh: again)
+    let identity = TrialLog.identity(of: first, at: path, options: Units.text(down.time))
+    let log = try TrialLog(in: folder, shard, identity: identity, isFresh: again)
     let own = all.trials.enumerated().filter { $0.offset % shard.count == shard.number - 1 }.map(\.element)
     let open = own.filter { log.rows[$0.name] == nil }
     if open.count < own.count {
@@ -127,21 +128,6 @@ struct CrashesCommand: AsyncParsableCommand {
       point.at - .zero >= from?.time ?? .zero && point.at < end
         && (node.isEmpty || node.contains(names[point.place.nodes[0].index]))
     }
-  }
-
-  /// Changes with the scenario and the programs, also if only their recovery has changed, which the run does not show.
-  private func identity(of run: RunResult) -> String {
-    var digest = run.digest
-    digest.fold(UInt64(down.time.count))
-    digest.fold(
-      bytes: Array(
-        ScenarioWriter.brief(run.scenario, in: URL(fileURLWithPath: path).deletingLastPathComponent().path).utf8))
-    for file in run.startedFiles?.sorted() ?? [] {
-      (try? Data(contentsOf: URL(fileURLWithPath: file), options: .alwaysMapped))?.withUnsafeBytes {
-        digest.fold(bytes: $0)
-      }
-    }
-    return "\(digest)"
   }
 
   /// Returns nil after Ctrl-C.
@@ -208,65 +194,5 @@ struct CrashesCommand: AsyncParsableCommand {
       return (trial.scenario, "\(row.sentence), but it has not failed when it was repeated")
     }
     return (shrinker.scenario, shrinker.best.sentence)
-  }
-}
-
-extension RunResult {
-  /// The outcome with what was lost. The sentence about a missed expectation has that already.
-  fileprivate var sentence: String {
-    summary().sentence + (violations.isEmpty ? "" : losses.map { " (\($0))" } ?? "")
-  }
-}
-
-/// The results of trials in a folder: a file of JSON lines for each part.
-private final class TrialLog {
-  struct Row: Codable {
-    /// Rows with another one are about another scenario or program.
-    let identity: String
-    let trial: String
-    let verdict: Verdict
-    let fingerprint, cause: String?
-    let sentence: String
-  }
-
-  private(set) var rows: [String: Row] = [:]
-  let identity: String
-  private let path: String
-
-  /// - Parameter isFresh: whether the earlier results of this part are dropped.
-  init(in folder: String, _ shard: Shard, identity: String, isFresh: Bool) throws {
-    self.identity = identity
-    path = "\(folder)/trials-\(shard.number)-of-\(shard.count).jsonl"
-    try OutputFile.prepare(path)
-    // This also drops a last line that is cut short.
-    try OutputFile.write((isFresh ? [] : read(path)).flatMap(Self.line), to: path)
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-    for name in names.sorted()
-    where name.hasPrefix("trials-") && (!isFresh || name.hasSuffix("-of-\(shard.count).jsonl")) {
-      for row in read("\(folder)/\(name)") { rows[row.trial] = row }
-    }
-  }
-
-  private func read(_ path: String) -> [Row] {
-    let lines = FileManager.default.contents(atPath: path)?.split(separator: UInt8(ascii: "\n")) ?? []
-    return lines.compactMap { try? JSONDecoder().decode(Row.self, from: $0) }.filter { $0.identity == identity }
-  }
-
-  private static func line(_ row: Row) throws -> Data {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    return try encoder.encode(row) + [UInt8(ascii: "\n")]
-  }
-
-  func append(_ row: Row) throws {
-    rows[row.trial] = row
-    do {
-      let file = try FileHandle(forWritingTo: URL(fileURLWithPath: path))
-      try file.seekToEnd()
-      try file.write(contentsOf: Self.line(row))
-      try file.close()
-    } catch {
-      throw CommandError(.inputOutput, "\(path): cannot write the result of a trial")
-    }
   }
 }

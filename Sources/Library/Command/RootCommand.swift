@@ -17,7 +17,8 @@ struct RootCommand: AsyncParsableCommand {
       CommandGroup(
         name: "Main",
         subcommands: [
-          RunCommand.self, SweepCommand.self, CrashesCommand.self, ReportCommand.self, ShrinkCommand.self,
+          RunCommand.self, HuntCommand.self, SweepCommand.self, CrashesCommand.self, ReportCommand.self,
+          ShrinkCommand.self,
           CheckCommand.self,
           InitCommand.self, ValidateCommand.self, ListCommand.self, SchemaCommand.self, CompletionsCommand.self,
         ]),

@@ -42,7 +42,7 @@ struct SweepWorkerCommand: ParsableCommand {
   }
 
   private static func answer(_ scenario: Scenario, _ seed: UInt64) throws -> [UInt8] {
-    let (start, cpu) = (ContinuousClock.now, Self.cpu())
+    let (start, cpu) = (ContinuousClock.now, ProcessorTime.used)
     let result = try Run(scenario, seed: seed, telemetry: .off).perform()
     var summary = result.summary(wall: start.elapsed)
     // Expected events are included even if they did not occur.
@@ -50,7 +50,7 @@ struct SweepWorkerCommand: ParsableCommand {
     summary.marks = result.marks.filter {
       $0.count > 0 || awaited.contains($0.name) || MarkCount.isProperty($0.name)
     }
-    let row = RunRow(summary, fingerprint: fingerprint(result, summary), cpuNS: Self.cpu() - cpu)
+    let row = RunRow(summary, fingerprint: fingerprint(result, summary), cpuNS: (ProcessorTime.used - cpu).count)
     return Array(try JSONEncoder().encode(row)) + [UInt8(ascii: "\n")]
   }
 
@@ -60,17 +60,6 @@ struct SweepWorkerCommand: ParsableCommand {
     if let fingerprint = result.fingerprint { return fingerprint.description }
     guard summary.verdict != .pass else { return nil }
     return FailureFingerprint(promise: "", role: "", detail: summary.sentence).description
-  }
-
-  /// The CPU time of this process and of the real processes of its finished runs, in nanoseconds.
-  private static func cpu() -> Int64 {
-    var time = timespec()
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
-    var children = rusage()
-    getrusage(__rusage_who_t(RUSAGE_CHILDREN.rawValue), &children)
-    let seconds = time.tv_sec + children.ru_utime.tv_sec + children.ru_stime.tv_sec
-    let microseconds = children.ru_utime.tv_usec + children.ru_stime.tv_usec
-    return Int64(seconds * 1_000_000_000 + microseconds * 1_000 + time.tv_nsec)
   }
 
   /// Ends this process as soon as the pipe from the sweep is closed, so that no worker is left, however the sweep ends.
@@ -83,5 +72,18 @@ struct SweepWorkerCommand: ParsableCommand {
       }
       _exit(0)
     }
+  }
+}
+
+enum ProcessorTime {
+  /// That of this process and of the real processes of its finished runs.
+  static var used: Nanoseconds {
+    var time = timespec()
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
+    var children = rusage()
+    getrusage(__rusage_who_t(RUSAGE_CHILDREN.rawValue), &children)
+    let seconds = time.tv_sec + children.ru_utime.tv_sec + children.ru_stime.tv_sec
+    let microseconds = children.ru_utime.tv_usec + children.ru_stime.tv_usec
+    return Nanoseconds(Int64(seconds * 1_000_000_000 + microseconds * 1_000 + time.tv_nsec))
   }
 }

@@ -75,7 +75,7 @@ package struct MachineChecker: ProgramChecker {
   package mutating func observeForgetting(process: Int) {}
 
   package mutating func finish(at end: Instant) {
-    if let host { report.doubts += host.places.doubts { host.cluster.names[$0.index] } }
+    if let host { report.missedPlaces = host.places.doubts { host.cluster.names[$0.index] } }
     report.doubts += (maelstrom?.doubts(at: end) ?? []) + ledger.doubts
     if let obstacle = host?.life.obstacle { report.giveUp(obstacle) }
     guard violations.isEmpty, let (process, name) = settingUp.min(by: { $0.key < $1.key }) else { return }

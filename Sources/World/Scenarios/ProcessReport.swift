@@ -42,6 +42,8 @@ package struct ProcessReport: Sendable {
   package var remark: String?
   /// Why the run proves less than it should, one sentence each.
   package var doubts: [String] = []
+  /// One sentence for each place of a fault that was not reached.
+  package var missedPlaces: [String] = []
   /// Reads that Faultline has made to watch the nodes. They count for no measure, but their answers must be right too.
   package var watchingReads: [HistoryEvent] = []
   /// In their order; empty unless `TelemetryPlan.crashStates` asks for them.

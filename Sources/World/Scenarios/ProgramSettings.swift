@@ -45,6 +45,8 @@ package protocol ProgramSettings: Hashable, Sendable {
   var usesResources: Bool { get }
   /// Whether a run starts a process of the operating system.
   var startsProcesses: Bool { get }
+  /// Whether the selector `leader` can find a node.
+  var findsLeader: Bool { get }
   func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Member>
   func checker(_ scenario: Scenario, seed: UInt64) -> Checker
   /// The settings without one node, after which the numbers decrease by one; nil if that is impossible.
@@ -89,6 +91,7 @@ package protocol DrawnSettings: ProgramSettings {
 }
 
 extension ProgramSettings {
+  package var findsLeader: Bool { Self.about.roles.contains { $0.tag == "leader" } }
   package static var measureKeys: Section<Self>? { nil }
   package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {}
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)

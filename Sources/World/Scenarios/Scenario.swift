@@ -40,6 +40,8 @@ package struct Scenario: Hashable, Sendable {
   package var expectations: [Expectation]
   /// The seeds and settings of a sweep. A single run ignores them.
   package var sweep: SweepPlan?
+  /// nil if a hunt may do what it usually does.
+  package var hunt: HuntPlan?
 
   /// The defaults, before any key is read.
   package init(program: ProgramChoice) {

@@ -74,6 +74,7 @@ extension ServerSettings: ProcessSettings {
     return clients.allSatisfy(\.staysAlive) ? .always : canRead ? .ifThereIsTime : .never
   }
 
+  package var findsLeader: Bool { nodes.indices.contains { program(of: $0).leader != nil } }
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
   /// Each host is a set of real processes.

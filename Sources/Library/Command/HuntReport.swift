@@ -1,0 +1,185 @@
+import Faultline
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineResults
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSearch
+import FaultlineSystem
+import Foundation
+
+/// Turns the failures of a hunt into findings, and says what the hunt has covered.
+struct HuntReport {
+  private struct Finding {
+    var runs: Int
+    let first: Int
+    let result: RunResult
+
+    /// Failures with different messages have one cause if they break the same promise, and need the same kinds of faults.
+    var cause: [String] {
+      let promise =
+        result.violations.first?.invariant.description ?? result.findings.first { $0.outcome == .violated }?.name
+      return [promise ?? ""] + Set(result.scenario.faults.flatMap(\.actions).map(\.kind)).sorted()
+    }
+  }
+
+  /// So many ways to fail are shrunk.
+  private static let most = 8
+
+  private let hunt: Hunt
+  private let folder: String
+  private let jobs: Int
+  private let shrinking: Nanoseconds
+  private let rows: [(number: Int, row: TrialLog.Row)]
+
+  init(_ hunt: Hunt, in folder: String, jobs: Int, shrinking: Nanoseconds) {
+    (self.hunt, self.folder, self.jobs, self.shrinking, rows) = (hunt, folder, jobs, shrinking, hunt.rows)
+  }
+
+  /// Prints the report, writes the files of the findings, and returns the verdict of the hunt.
+  func write(junit: String?) throws -> Verdict {
+    let verdicts = Dictionary(rows.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
+    let counts = rows.isEmpty ? "" : ": " + verdicts.inWords.map(\.words).joined(separator: ", ")
+    try Terminal.print(
+      "\(hunt.calm.scenario.name), \(HumanFormat.count(UInt64(rows.count), "run"))\(counts).\n\(coverage)")
+    guard !Interruption.isRequested else {
+      Terminal.tell("The same command goes on from here. With --runs 0 it only shrinks what was found.\n")
+      return .inconclusive
+    }
+    var cases = try findings()
+    let doubts = doubts(verdicts)
+    for doubt in doubts { try Terminal.print("\n? \(doubt)\n") }
+    if cases.isEmpty {
+      if doubts.isEmpty { try Terminal.print("\nNothing was found.\n") }
+      cases = [JUnitXML.Case(hunt.calm.summary(), attachment: nil)]
+      (cases[0].verdict, cases[0].sentence) = (.pass, "")
+    }
+    if let junit {
+      var xml = JUnitXML()
+      xml.suite(scenario: hunt.calm.scenario.name, settings: "", cases: cases)
+      xml.suite(doubts: doubts)
+      try OutputFile.write(xml.text.utf8, to: junit)
+    }
+    return min(cases.map(\.verdict).min() ?? .pass, doubts.isEmpty ? .pass : .inconclusive)
+  }
+
+  // MARK: Coverage
+
+  private var coverage: String {
+    var seen = hunt.calm.behaviors
+    let news = rows.map { _, row in (row.behaviors ?? []).count { seen.insert($0).inserted } }
+    let late = news.suffix(rows.count / 2).reduce(0, +)
+    let outlook =
+      rows.count < 100 || late * 100 > seen.count
+      ? "More time is likely to show more."
+      : "More time is unlikely to show many more; another workload or further actions may."
+    var text =
+      "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(hunt.calm.behaviors.count) of them without faults, "
+    text += "and \(late) new in the second half of the runs. \(outlook)\n"
+    let missed = hunt.marks.filter { !$0.value && !MarkCount.isProperty($0.key) }.keys.sorted()
+    // Most of the rare events that all programs have are about simulated disks and links.
+    if !missed.isEmpty, !hunt.calm.scenario.cluster.program.kind.usesRealProcesses {
+      text += "Never met: \(missed.joined(separator: ", ")).\n"
+    }
+    guard let usual = usualDoubt else { return text }
+    return text + "The most frequent reason for an inconclusive run is like this one: \(usual).\n"
+  }
+
+  private var usualDoubt: String? {
+    let groups = rows.map(\.row).filter { $0.verdict == .inconclusive }.grouped(by: \.fingerprint)
+    return groups.max { $0.elements.count < $1.elements.count }?.elements[0].sentence
+  }
+
+  private func doubts(_ verdicts: [Verdict: Int]) -> [String] {
+    let missed = hunt.marks.filter { !$0.value && MarkCount.isProperty($0.key) }.keys.sorted()
+    let isJudged = (verdicts[.inconclusive] ?? 0) * 2 < rows.count || hunt.calm.verdict == .violation
+    return missed.map { "No run has reached “\($0)”." } + (isJudged ? [] : ["Too few runs could be judged."])
+  }
+
+  // MARK: Findings
+
+  private func findings() throws -> [JUnitXML.Case] {
+    let groups = rows.filter { $0.row.verdict == .violation }.grouped(by: \.row.fingerprint).map(\.elements)
+    var starts = groups.map {
+      (number: $0[0].number, runs: $0.count, scenario: hunt.trials.scenario(of: $0[0].number))
+    }
+    if hunt.calm.verdict == .violation {
+      starts.insert((0, 1, hunt.calm.scenario.changed { $0.seed = hunt.calm.seed }), at: 0)
+    }
+    var findings: [Finding] = []
+    var cases: [JUnitXML.Case] = []
+    for (number, runs, scenario) in starts.prefix(Self.most) {
+      let shrunk = shrunk(scenario, number)
+      guard !Interruption.isRequested else { break }
+      guard let shrunk else {
+        cases.append(try unrepeated(scenario, number))
+        continue
+      }
+      let finding = Finding(runs: runs, first: number, result: shrunk)
+      if let same = findings.firstIndex(where: { $0.cause == finding.cause }) {
+        findings[same].runs += runs
+      } else {
+        findings.append(finding)
+      }
+    }
+    try removeOldFindings()
+    cases += try findings.enumerated().map { try keep($1, as: "finding-\($0 + 1)") }
+    guard starts.count > Self.most else { return cases }
+    try Terminal.print(
+      "\n\(starts.count - Self.most) more ways to fail were not shrunk. Mend these first, and hunt again.\n")
+    return cases
+  }
+
+  /// nil if the run does not fail again.
+  private func shrunk(_ scenario: Scenario, _ number: Int) -> RunResult? {
+    let (start, line) = (ContinuousClock.now, StatusLine(isOn: true, logs: true))
+    defer { line.clear() }
+    var shrinker = Shrinker(
+      scenario, seed: scenario.seed, jobs: jobs, goesOn: { [shrinking] in start.elapsed < shrinking },
+      isInterrupted: { Interruption.isRequested },
+      tell: { line.show("Shrinking run \(number): \(HumanFormat.count(UInt64($0.size.faults), "fault")) left") })
+    shrinker?.shrink()
+    return shrinker?.best
+  }
+
+  private func removeOldFindings() throws {
+    for name in try FileManager.default.contentsOfDirectory(atPath: folder)
+    where name.wholeMatch(of: /finding-\d+(\.yaml)?/) != nil {
+      try FileManager.default.removeItem(atPath: "\(folder)/\(name)")
+    }
+  }
+
+  /// Returns the command that runs the file.
+  private func write(_ scenario: Scenario, as name: String, comment: String) throws -> String {
+    let text = ScenarioWriter.brief(scenario, comments: [comment.replacing("\u{A0}", with: " ")], in: folder)
+    try OutputFile.write(text.utf8, to: "\(folder)/\(name).yaml", what: "scenario")
+    return Invocation.command(["run", "\(folder)/\(name).yaml"])
+  }
+
+  private func keep(_ finding: Finding, as name: String) throws -> JUnitXML.Case {
+    let (scenario, sentence) = (
+      finding.result.scenario, "\(finding.result.scenario.name) \(finding.result.sentence)"
+    )
+    let command = try write(scenario, as: name, comment: sentence)
+    let result = try Run(scenario).perform(isDrawn: true)
+    let summary = result.summary(version: Version.current, replay: command)
+    let files = try RunStore(root: "\(folder)/\(name)").keep(
+      result, summary, draws: result.events <= Run.mostDrawnEvents)
+    let origin =
+      finding.first == 0
+      ? "without any fault" : "\(HumanFormat.count(UInt64(finding.runs), "run")), first in run \(finding.first)"
+    let lines = scenario.faults.map { "↯ \($0.name)" } + [command, DrawnRun.attachment(in: files)]
+    try Terminal.print("\n✗ \(sentence) (\(origin)).\n" + lines.map { "  \($0)\n" }.joined())
+    return JUnitXML.Case(summary, attachment: DrawnRun.attachment(in: files))
+  }
+
+  private func unrepeated(_ scenario: Scenario, _ number: Int) throws -> JUnitXML.Case {
+    let sentence = "Run \(number) has failed, but not when it was repeated."
+    let command = try write(scenario, as: "unrepeated-\(number)", comment: sentence) + " --twice"
+    try Terminal.print("\n✗ \(sentence)\n  \(command)\n")
+    return JUnitXML.Case(
+      seed: Int64(scenario.seed), verdict: .nondeterminism, fingerprint: "nondeterminism", sentence: sentence,
+      replay: command, wallNS: 0)
+  }
+}

@@ -1,0 +1,95 @@
+import Foundation
+import Testing
+
+@Suite("faultline hunt")
+struct HuntTests {
+  /// Raft on disks that do not sync.
+  private static let lazy = [Tool.leaderCrash, "--set", "disks={lost: 100%, budget: unlimited}"]
+
+  private func hunt(_ scenario: [String], _ arguments: String..., in folder: String) throws -> Tool.Answer {
+    try Tool.run(["hunt", "--shrink", "5s"] + scenario + arguments, in: folder)
+  }
+
+  private func trials(_ part: String, in folder: String) throws -> [String] {
+    try Tool.files(in: "\(folder)/\(part)").filter { $0.key.contains("trials-") }.values
+      .flatMap { String(decoding: $0, as: UTF8.self).split(separator: "\n") }
+      .map { try Tool.object(String($0)) }.map {
+        "\($0["trial"] ?? "") \($0["verdict"] ?? "") \($0["sentence"] ?? "")"
+      }.sorted()
+  }
+
+  @Test(
+    "It finds a disk that lies without being told, and leaves a scenario that fails, its page and a JUnit report")
+  func finds() throws {
+    try Tool.within { folder in
+      let answer = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", "--junit", "j.xml", in: folder)
+      #expect(answer.status == 1 && answer.errors.contains("own faults are left out"), "\(answer.text)")
+      #expect(try Tool.run("run", "h/finding-1.yaml", in: folder).status == 1)
+      let files = try Tool.files(in: folder)
+      #expect(files.keys.contains { $0.contains("finding-1/") && $0.hasSuffix("report.html") })
+      #expect(
+        files.contains {
+          $0.key.hasSuffix("j.xml") && String(decoding: $0.value, as: UTF8.self).contains("<failure")
+        })
+    }
+  }
+
+  @Test(
+    "It accuses no correct program", arguments: ["raft/leader-crash", "gossip/spread", "crdt/partition-and-heal"])
+  func correct(name: String) throws {
+    try Tool.within { folder in
+      let answer = try hunt(["\(Tool.root)/scenarios/\(name).yaml"], "--runs", "60", in: folder)
+      #expect(answer.status == 0 && answer.output.contains("Nothing was found"), "\(answer.text)")
+    }
+  }
+
+  @Test("The runs are the same on any number of cores, in parts, and if the hunt goes on later")
+  func repeatable() throws {
+    try Tool.within { folder in
+      let path = [Tool.leaderCrash]
+      _ = try hunt(path, "--runs", "12", "--jobs", "1", "--out", "whole", in: folder)
+      for _ in 1...2 { _ = try hunt(path, "--runs", "6", "--jobs", "3", "--out", "later", in: folder) }
+      for part in 1...2 { _ = try hunt(path, "--runs", "6", "--shard", "\(part)/2", "--out", "parts", in: folder) }
+      let whole = try trials("whole", in: folder)
+      #expect(try whole.count == 12 && trials("later", in: folder) == whole && trials("parts", in: folder) == whole)
+      let reports = try ["whole", "later", "parts"].map {
+        try hunt(path, "--runs", "0", "--out", $0, in: folder).output
+      }
+      #expect(Set(reports).count == 1, "\(reports)")
+    }
+  }
+
+  @Test("After a change, the runs that had failed come first, and then new ones")
+  func changed() throws {
+    try Tool.within { folder in
+      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", in: folder)
+      let failed = try trials("h", in: folder).count
+      _ = try hunt(Self.lazy, "--runs", "2", "--set", "description=other", "--out", "h", in: folder)
+      #expect(try Set(trials("h", in: folder).map { Int($0.prefix(while: \.isNumber)) }) == [failed, failed + 1])
+    }
+  }
+
+  @Test("A scenario can leave out the faults that its program does not survive")
+  func narrowed() throws {
+    try Tool.within { folder in
+      let answer = try hunt(Self.lazy, "--runs", "60", "--set", "hunt={without: [crash, power]}", in: folder)
+      #expect(answer.status == 0, "\(answer.text)")
+      let wrong = try hunt(Self.lazy, "--set", "hunt={without: [powr]}", in: folder)
+      #expect(wrong.status == 65 && wrong.errors.contains("did you mean 'power'"), "\(wrong.text)")
+    }
+  }
+
+  @Test(
+    "It uses the scenario's actions, and does not pass while an assertion is not reached",
+    .enabled(if: ServerRun.isPossible))
+  func actions() throws {
+    let place = try Workspace(
+      "nodes: 1, server: {command: 'cat /scenario/lines; until test -e mark; do sleep 1; done'}",
+      files: ["lines": #"{"assert": "reachable", "name": "split", "hit": false}"# + "\n"])
+    let calm = try place.faultline("hunt", "run.yaml", "--runs", "5")
+    #expect(calm.status == 2 && calm.output.contains("No run has reached “reachable: split”"), "\(calm.text)")
+    let actions = "hunt={actions: [{run: {nodes: n1, command: touch mark}}]}"
+    let answer = try place.faultline("hunt", "run.yaml", "--runs", "60", "--fail-fast", "--set", actions)
+    #expect(answer.status == 1 && answer.output.contains("↯ run “touch mark”"), "\(answer.text)")
+  }
+}
