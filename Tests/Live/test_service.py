@@ -55,7 +55,9 @@ def test_a_job_cannot_use_the_machine_or_run_without_end(service, tmp_path):
     assert {service.get(path).status_code for path in ("/", "/jobs", "/events", "/files/1/output.txt")} == {401}
     service.auth = ("anyone", token)
     server = (ROOT / "scenarios/servers/redis-steady.yaml").read_text()
-    for scenario, reason in ((server, "runs no external programs"), ("extends: /etc/passwd", "reads no other files")):
+    joined = "sweep: {vary: {cluster.policy.file+duration: [[/etc/passwd, 1s]]}}"
+    files = [(text, "reads no other files") for text in ("extends: /etc/passwd", joined)]
+    for scenario, reason in [(server, "runs no external programs"), *files]:
         assert reason in service.post("/jobs", json={"scenario": scenario}).json()["message"]
     assert service.post("/jobs", json=ENDLESS | {"seeds": "--help"}).status_code == 400
     assert service.post("/jobs", json=ENDLESS | {"knd": "sweep"}).status_code == 400

@@ -66,7 +66,7 @@ extension Scenario {
     ).required
     Key(
       "extends", ["type": "string"],
-      "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`."
+      "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`. A path such as `cluster.nodes: 1` changes a part of them."
     )
     Key("description", \.description, .text, "What the scenario tests. Reports include this text.").written {
       !$0.description.isEmpty

@@ -47,8 +47,8 @@ extension ScenarioReader {
     var variations: [Variation] = []
     var points = 1
     for entry in entries {
-      let first = entry.key.split(separator: ".", omittingEmptySubsequences: false).first.map(String.init) ?? ""
-      guard !["faultline", "name", "seed", "sweep"].contains(first) else {
+      let firsts = entry.key.split(separator: "+").map { String($0.prefix { $0 != "." }) }
+      guard Set(firsts).isDisjoint(with: ["faultline", "name", "seed", "sweep"]) else {
         throw ScenarioError(
           at: entry.place, "\(field.name): \(quoted(entry.key)) is the same at every point of a sweep")
       }

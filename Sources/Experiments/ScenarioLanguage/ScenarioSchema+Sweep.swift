@@ -16,7 +16,8 @@ extension ScenarioSchema {
           "vary",
           [
             "type": "object", "minProperties": 1,
-            "description": "Lists of alternative values by dotted path, as in --set. Every combination is run.",
+            "description":
+              "Lists of alternative values by dotted path, as in --set, or by several paths with + between them. Every combination is run.",
             "additionalProperties": ["type": "array", "minItems": 1],
           ]
         ),

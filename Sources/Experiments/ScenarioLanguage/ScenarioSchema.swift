@@ -17,7 +17,9 @@ extension ScenarioSchema {
     let required: SchemaValue = [
       .map(sections.filter { $0.key == "required" }), ["required": ["name", "extends"]],
     ]
-    return .map(head + sections.filter { $0.key != "required" } + [("anyOf", required), ("$defs", definitions)])
+    let paths: SchemaValue = [#"\."#: ["description": "With `extends`: a value that differs, by its dotted path."]]
+    let tail = [("patternProperties", paths), ("anyOf", required), ("$defs", definitions)]
+    return .map(head + sections.filter { $0.key != "required" } + tail)
   }
 
   // MARK: Parts of the cluster

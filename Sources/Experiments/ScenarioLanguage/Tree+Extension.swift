@@ -4,6 +4,7 @@ extension Tree {
   private static let mostBases = 8
 
   /// Replaces the key `extends` by the top-level keys of the file that it names, except those that this scenario has itself.
+  /// A key with dots then changes a part of them.
   mutating func extend(depth: Int = 0) throws(ScenarioError) {
     guard case .map(let own) = content, let entry = own.first(where: { $0.key == "extends" }) else { return }
     let field = Field(name: entry.key, keyPlace: entry.place, value: entry.value)
@@ -20,6 +21,7 @@ extension Tree {
       throw field.mismatch(expected: "a file with a scenario")
     }
     let kept = inherited.filter { entry in entry.key != "name" && !own.contains { $0.key == entry.key } }
-    content = .map(own.filter { $0.key != "extends" } + kept)
+    content = .map(own.filter { $0.key != "extends" && !$0.key.contains(".") } + kept)
+    for entry in own where entry.key.contains(".") { try set(entry.key, at: entry.place, to: entry.value) }
   }
 }

@@ -16,8 +16,25 @@ extension Tree {
     try set(path, at: Place(file: file), to: tree)
   }
 
-  /// - Parameter start: the position of the path, for errors.
-  mutating func set(_ path: String, at start: Place, to tree: Tree) throws(ScenarioError) {
+  /// - Parameters:
+  ///   - paths: one, or several with `+` between them. The tree is then a list of their values.
+  ///   - start: the position of the paths, for errors.
+  mutating func set(_ paths: String, at start: Place, to tree: Tree) throws(ScenarioError) {
+    let parts = paths.split(separator: "+").map(String.init)
+    guard parts.count > 1 else { return try set(path: paths, at: start, to: tree) }
+    guard case .list(let values) = tree.content, values.count == parts.count else {
+      throw ScenarioError(
+        at: tree.place,
+        "\(quoted(paths)): found \(tree.found); expected a list of \(parts.count) values, one for each key")
+    }
+    var place = start
+    for (path, value) in zip(parts, values) {
+      try set(path: path, at: place, to: value)
+      place = Place(file: place.file, line: place.line, column: place.column + path.unicodeScalars.count + 1)
+    }
+  }
+
+  private mutating func set(path: String, at start: Place, to tree: Tree) throws(ScenarioError) {
     var steps: [(key: String, place: Place)] = []
     var column = start.column
     for key in path.unicodeScalars.split(separator: ".", omittingEmptySubsequences: false) {

@@ -13,13 +13,16 @@ final class Hunt {
     let behaviors: Set<UInt64>
     let marks: [MarkCount]
 
-    init(_ result: RunResult) {
+    /// - Parameter settings: those of its point. The same message at another point may have another cause.
+    init(_ result: RunResult, settings: String) {
       verdict = result.huntVerdict
-      let doubt = result.findings.first { $0.outcome == .inconclusive }
+      // The last one says why a run has ended early, and the others only that it has.
+      let doubts = result.findings.filter { $0.outcome == .inconclusive }
+      let doubt = result.stop == .reached ? doubts.first : doubts.last
       let reason = doubt.map { "\($0.name): \($0.detail)" } ?? "the run did not end, or no operation succeeded"
       sentence = verdict == .pass ? "" : verdict == .inconclusive ? reason : result.sentence
       let own = result.fingerprint ?? FailureFingerprint(promise: "", role: "", detail: String(reason.prefix(40)))
-      fingerprint = verdict == .pass ? nil : own.description
+      fingerprint = verdict == .pass ? nil : own.description + settings
       behaviors = result.behaviors
       marks = result.marks
     }

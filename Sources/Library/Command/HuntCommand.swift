@@ -4,6 +4,7 @@ import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineResults
+import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem
@@ -49,7 +50,7 @@ struct HuntCommand: AsyncParsableCommand {
   var out: String?
 
   @Option(help: ArgumentHelp("Maximum real time for shrinking each finding.", valueName: "time"))
-  var shrink = VirtualTime(time: .seconds(30))
+  var shrink = VirtualTime(time: .seconds(120))
 
   @Option(
     help: ArgumentHelp(
@@ -58,11 +59,18 @@ struct HuntCommand: AsyncParsableCommand {
 
   @OptionGroup var jobs: Jobs
 
+  @OptionGroup var engine: EngineOptions
+
+  @Flag(help: "Only search, and leave the findings to a later command with --runs 0.")
+  var noReport = false
+
   @Flag(help: "Drop the results in the folder, and begin with the first run.")
   var again = false
 
   func validate() throws {
     guard runs ?? 0 >= 0 else { throw ValidationError("--runs is a number from 0 on") }
+    try engine.check(local: [("--shard", shard != nil), ("--fail-fast", failFast), ("--again", again)])
+    if engine.isSlurm, engine.parts == nil { throw ValidationError("--engine slurm needs --parts") }
   }
 
   func run() async throws {
@@ -72,13 +80,15 @@ struct HuntCommand: AsyncParsableCommand {
     if let junit { try OutputFile.prepare(junit) }
     Interruption.listen()
     FreedMemory.keepForNextRun()
-    let calm = try runWithoutFaults(trials.calm, seed: given.seed)
+    let calm = try runWithoutFaults(trials.points[0].calm, seed: given.seed)
     let folder = out ?? "results/hunts/\(calm.scenario.name)"
-    let options = "\(Version.current) \(given.seed) \(given.scenario.huntText)"
-    let log = try TrialLog(
-      in: folder, shard, identity: TrialLog.identity(of: calm, at: path, options: options), isFresh: again)
+    let options = "\(Version.current) \(given.seed) \(given.scenario.huntText) \(trials.points.map(\.settings))"
+    let identity = TrialLog.identity(of: calm, at: path, options: options)
+    if let parts = engine.parts { try searchWithSlurm(in: folder, parts: parts, identity: identity) }
+    let log = try TrialLog(in: folder, shard, identity: identity, isFresh: again)
     let hunt = Hunt(trials, calm: calm, log: log, shard: shard)
-    try await search(hunt, numbers: hunt.nextNumbers())
+    if !engine.isSlurm { try await search(hunt, numbers: hunt.nextNumbers()) }
+    if noReport { throw Interruption.isRequested ? ExitCode.interrupted : .success }
     let report = HuntReport(hunt, in: folder, jobs: jobs.count, shrinking: shrink.time)
     let verdict = try report.write(junit: junit)
     if Interruption.isRequested { throw ExitCode.interrupted }
@@ -89,17 +99,29 @@ struct HuntCommand: AsyncParsableCommand {
     guard run.scenario.cluster.program.processes?.isRealTime != true else {
       throw CommandError(.badInput, "\(path): the processes run in real time, so that no finding could be repeated")
     }
-    let trials = HuntTrials(run.scenario, seed: run.seed)
-    let names = trials.kinds.map(\.rawValue) + (trials.plan.actions.isEmpty ? [] : ["the scenario's actions"])
+    let trials = HuntTrials(run.scenario, points: try points(of: run.scenario), seed: run.seed)
+    let first = trials.points[0]
+    let hasActions = trials.points.contains { !$0.plan.actions.isEmpty }
+    let names =
+      trials.points.flatMap(\.kinds).distinct.map(\.rawValue) + (hasActions ? ["the scenario's actions"] : [])
     guard !names.isEmpty else {
       throw CommandError(.badInput, "\(path): `hunt` leaves no kind of fault; expected at least one")
     }
-    let times = [trials.window.lowerBound, trials.window.upperBound].map { HumanFormat.moment($0.nanoseconds) }
-    let own = run.scenario.faults.isEmpty ? "" : " The scenario's own faults are left out."
+    let times = [first.window.lowerBound, first.window.upperBound].map { HumanFormat.moment($0.nanoseconds) }
+    var own = run.scenario.faults.isEmpty ? "" : " The scenario's own faults are left out."
+    if trials.points.count > 1 { own += " The \(trials.points.count) points of its sweep take turns." }
     Terminal.tell(
       "Hunting in \(run.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(names.joined(separator: ", ")).\(own)\n"
     )
     return trials
+  }
+
+  private func points(of scenario: Scenario) throws -> [Scenario] {
+    guard scenario.sweep?.variations.isEmpty == false, ScenarioFiles.isScenario(path) else { return [] }
+    var points: [Scenario] = []
+    _ = try ScenarioReader.read(path: path, settings: ScenarioFiles.settings(settings.texts)) { points.append($0) }
+    for point in points { try point.requireMachine(path) }
+    return points
   }
 
   /// A cluster that fails without any fault would fail in all runs.
@@ -115,6 +137,34 @@ struct HuntCommand: AsyncParsableCommand {
     }
     guard result.huntVerdict == .inconclusive else { return result }
     throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "Without a fault, \(result.summary().headline)")
+  }
+
+  /// Returns when all parts have ended, or were cancelled by Ctrl-C. Their results are then in the folder.
+  private func searchWithSlurm(in folder: String, parts: Int, identity: String) throws {
+    let slurm = Slurm(office: URL(fileURLWithPath: "\(folder)/slurm").path, options: engine.sbatch)
+    try OutputFile.prepare("\(slurm.office)/array.sh")
+    var words = [Invocation.executable.path, "hunt", path, "--out", folder, "--jobs", "1", "--no-report"]
+    words += settings.texts.flatMap { ["--set", $0] }
+    if let seed { words += ["--seed", "\(seed)"] }
+    if let time { words += ["--for", time.defaultValueDescription] }
+    let share = runs.map { " --runs $(((\($0) + \(parts) - SLURM_ARRAY_TASK_ID) / \(parts)))" } ?? ""
+    let script = "#!/bin/sh\nexec \(Invocation.shell(words)) --shard $SLURM_ARRAY_TASK_ID/\(parts)\(share)\n"
+    let count = { (part: Int) in TrialLog.count(in: folder, part: part, of: parts, identity: identity) }
+    let before = (1...parts).map(count)
+    let job = try slurm.submit("array", script, ["--array=1-\(parts)"])
+    let (start, line) = (ContinuousClock.now, StatusLine(isOn: true, logs: true))
+    while slurm.isInQueue(job), !Interruption.isRequested {
+      let runs = HumanFormat.count(UInt64((1...parts).map(count).reduce(0, +)), "run")
+      line.show("\(HumanFormat.duration(start.elapsed.count)): \(runs) in job \(job)")
+      for _ in 0..<30 where !Interruption.isRequested { usleep(100_000) }
+    }
+    line.clear()
+    guard !Interruption.isRequested else { return slurm.cancel([job]) }
+    // A machine with other software has another identity, and its runs could not be repeated here.
+    for part in 1...parts where part <= runs ?? parts && count(part) <= before[part - 1] {
+      Terminal.tell(
+        "warning: part \(part) has added no run that this machine can use; see \(slurm.office)/\(part).log\n")
+    }
   }
 
   private func search(_ hunt: Hunt, numbers: @escaping @Sendable (Int) -> Int) async throws {
@@ -136,13 +186,15 @@ struct HuntCommand: AsyncParsableCommand {
         guard goesOn(), let result = try? run.perform(progress: { _ in goesOn() }), !Interruption.isRequested else {
           return nil
         }
-        return Hunt.Outcome(result)
+        return Hunt.Outcome(result, settings: trials.point(of: numbers(place)).settings)
       } take: { place, outcome in
         guard let outcome else { throw Ended() }
         if try hunt.add(outcome, as: numbers(place)) {
           line.clear()
           let cpu = HumanFormat.duration(ProcessorTime.used.count)
-          Terminal.tell("After \(cpu) of CPU time, run \(numbers(place)) \(outcome.sentence.prefix(200))\n")
+          let settings = trials.point(of: numbers(place)).settings
+          let end = settings.isEmpty ? "" : "\n  with \(settings)"
+          Terminal.tell("After \(cpu) of CPU time, run \(numbers(place)) \(outcome.sentence.prefix(300))\(end)\n")
         }
         line.show("\(HumanFormat.duration(start.elapsed.count)): \(hunt.progress)")
         guard failFast, outcome.verdict == .violation else { return }

@@ -15,6 +15,7 @@ struct HuntReport {
     var runs: Int
     let first: Int
     let result: RunResult
+    let isMinimal: Bool
 
     /// Failures with different messages have one cause if they break the same promise, and need the same kinds of faults.
     var cause: [String] {
@@ -43,11 +44,11 @@ struct HuntReport {
     let counts = rows.isEmpty ? "" : ": " + verdicts.inWords.map(\.words).joined(separator: ", ")
     try Terminal.print(
       "\(hunt.calm.scenario.name), \(HumanFormat.count(UInt64(rows.count), "run"))\(counts).\n\(coverage)")
+    var cases = Interruption.isRequested ? [] : try findings()
     guard !Interruption.isRequested else {
       Terminal.tell("The same command goes on from here. With --runs 0 it only shrinks what was found.\n")
       return .inconclusive
     }
-    var cases = try findings()
     let doubts = doubts(verdicts)
     for doubt in doubts { try Terminal.print("\n? \(doubt)\n") }
     if cases.isEmpty {
@@ -94,7 +95,13 @@ struct HuntReport {
   private func doubts(_ verdicts: [Verdict: Int]) -> [String] {
     let missed = hunt.marks.filter { !$0.value && MarkCount.isProperty($0.key) }.keys.sorted()
     let isJudged = (verdicts[.inconclusive] ?? 0) * 2 < rows.count || hunt.calm.verdict == .violation
-    return missed.map { "No run has reached “\($0)”." } + (isJudged ? [] : ["Too few runs could be judged."])
+    let judged = Set(
+      rows.filter { $0.row.verdict != .inconclusive }.map { hunt.trials.point(of: $0.number).settings })
+    let unjudged = hunt.trials.points.map(\.settings).filter { !judged.contains($0) }
+    return missed.map { "No run has reached “\($0)”." }
+      + (isJudged
+        ? unjudged.filter { !$0.isEmpty }.map { "No run with \($0) was judged." }
+        : ["Too few runs could be judged."])
   }
 
   // MARK: Findings
@@ -111,12 +118,12 @@ struct HuntReport {
     var cases: [JUnitXML.Case] = []
     for (number, runs, scenario) in starts.prefix(Self.most) {
       let shrunk = shrunk(scenario, number)
-      guard !Interruption.isRequested else { break }
+      guard !Interruption.isRequested else { return [] }
       guard let shrunk else {
         cases.append(try unrepeated(scenario, number))
         continue
       }
-      let finding = Finding(runs: runs, first: number, result: shrunk)
+      let finding = Finding(runs: runs, first: number, result: shrunk.best, isMinimal: shrunk.isMinimal)
       if let same = findings.firstIndex(where: { $0.cause == finding.cause }) {
         findings[same].runs += runs
       } else {
@@ -132,7 +139,7 @@ struct HuntReport {
   }
 
   /// nil if the run does not fail again.
-  private func shrunk(_ scenario: Scenario, _ number: Int) -> RunResult? {
+  private func shrunk(_ scenario: Scenario, _ number: Int) -> Shrinker? {
     let (start, line) = (ContinuousClock.now, StatusLine(isOn: true, logs: true))
     defer { line.clear() }
     var shrinker = Shrinker(
@@ -140,7 +147,7 @@ struct HuntReport {
       isInterrupted: { Interruption.isRequested },
       tell: { line.show("Shrinking run \(number): \(HumanFormat.count(UInt64($0.size.faults), "fault")) left") })
     shrinker?.shrink()
-    return shrinker?.best
+    return shrinker
   }
 
   private func removeOldFindings() throws {
@@ -169,7 +176,11 @@ struct HuntReport {
     let origin =
       finding.first == 0
       ? "without any fault" : "\(HumanFormat.count(UInt64(finding.runs), "run")), first in run \(finding.first)"
-    let lines = scenario.faults.map { "↯ \($0.name)" } + [command, DrawnRun.attachment(in: files)]
+    var lines = scenario.faults.map { "↯ \($0.name)" } + [command, DrawnRun.attachment(in: files)]
+    if !finding.isMinimal {
+      lines.append(
+        "Its time for shrinking has run out. To go on: \(Invocation.command(["shrink", "\(folder)/\(name).yaml"]))")
+    }
     try Terminal.print("\n✗ \(sentence) (\(origin)).\n" + lines.map { "  \($0)\n" }.joined())
     return JUnitXML.Case(summary, attachment: DrawnRun.attachment(in: files))
   }

@@ -19,11 +19,11 @@ struct SlurmSweep {
 
   /// The minimum number of runs in a part. Smaller parts would spend more time in the queue than running.
   static let seedsInPart = 1_000
-  static let partLimit = 1_000
 
   /// The absolute path of the sweep's folder.
   private var folder: String { URL(fileURLWithPath: command.out).path }
   private var office: String { "\(folder)/slurm" }
+  private var slurm: Slurm { Slurm(office: office, options: command.engine.sbatch) }
   private func part(_ number: Int) -> String { "\(folder)/parts/\(number)" }
 
   func run() throws -> (results: ResultSet, stop: Sweep.Stop) {
@@ -32,7 +32,7 @@ struct SlurmSweep {
     defer { withExtendedLifetime(lock) {} }
     let everything = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) })
     let runs = everything.reduce(0) { count, _ in count + 1 }
-    let count = command.parts ?? min(max(runs / Self.seedsInPart, 1), Self.partLimit)
+    let count = command.engine.parts ?? min(max(runs / Self.seedsInPart, 1), Slurm.partLimit)
     try keepPlan(count)
     if !command.output.quiet {
       let words = "\(HumanFormat.count(UInt64(runs), "run")) in \(HumanFormat.count(UInt64(count), "part"))"
@@ -48,18 +48,18 @@ struct SlurmSweep {
         Terminal.tell("Once more: \(HumanFormat.count(UInt64(left.count), "part")) that did not finish\n")
       }
       for number in left { try? FileManager.default.removeItem(atPath: ending(number)) }
-      let array = left.isEmpty ? nil : try submit("array", script(count), ["--array=\(Self.ranges(left))"])
-      merge = try submit("merge", mergeScript(count), array.map { ["--dependency=afterany:\($0)"] } ?? [])
+      let array = left.isEmpty ? nil : try slurm.submit("array", script(count), ["--array=\(Self.ranges(left))"])
+      merge = try slurm.submit("merge", mergeScript(count), array.map { ["--dependency=afterany:\($0)"] } ?? [])
       let jobs = [array, merge].compactMap { $0 }
-      guard try follow(array, count, progress) else {
-        _ = try? Self.tool("scancel", jobs)
+      guard follow(array, count, progress) else {
+        slurm.cancel(jobs)
         progress.clear()
         Terminal.tell("Interrupted; the jobs are cancelled, and the same command goes on with the rest.\n")
         return (try partial(), .interrupted)
       }
       left = (1...count).filter { !isFinished($0, of: count, runs) }
       if left.isEmpty { break }
-      if let merge { _ = try? Self.tool("scancel", [merge]) }
+      if let merge { slurm.cancel([merge]) }
     }
     progress.clear()
     guard left.isEmpty, let merge else {
@@ -67,7 +67,7 @@ struct SlurmSweep {
       throw CommandError(
         .internalError, "\(HumanFormat.count(UInt64(left.count), "part")) did not finish, twice: \(names)")
     }
-    while try isInQueue(merge), !Interruption.isRequested { usleep(300_000) }
+    while slurm.isInQueue(merge), !Interruption.isRequested { usleep(300_000) }
     if Interruption.isRequested { return (try partial(), .interrupted) }
     guard ResultSet.exists(in: folder) else {
       throw CommandError(.internalError, "the parts could not be merged: see \(office)/merge.log")
@@ -86,7 +86,7 @@ struct SlurmSweep {
 
   /// Merges what an interrupted sweep has finished. Its parts are kept, and the same command continues them.
   private func partial() throws -> ResultSet {
-    let some = (1...Self.partLimit).map(part).filter { ResultSet.exists(in: $0) }
+    let some = (1...Slurm.partLimit).map(part).filter { ResultSet.exists(in: $0) }
     let place = "\(office)/partial"
     try? FileManager.default.removeItem(atPath: place)
     return try ResultSet.merge(some, into: place)
@@ -148,26 +148,11 @@ struct SlurmSweep {
 
   // MARK: Slurm
 
-  private func submit(_ name: String, _ script: String, _ words: [String]) throws -> String {
-    let path = "\(office)/\(name).sh"
-    try OutputFile.write(script.utf8, to: path)
-    let log = name == "array" ? "%a.log" : "\(name).log"
-    let answer = try Self.tool(
-      "sbatch",
-      [
-        "--parsable", "--job-name=faultline-\(name)", "--ntasks=1", "--cpus-per-task=1",
-        "--output=\(office)/\(log)",
-      ]
-        + ["--chdir=\(FileManager.default.currentDirectoryPath)"] + command.sbatch + words + [path])
-    // The answer is `ID` or `ID;CLUSTER`.
-    return String(answer.prefix { $0 != ";" && !$0.isNewline })
-  }
-
   /// - Returns: false if the user pressed Ctrl-C.
-  private func follow(_ array: String?, _ count: Int, _ progress: ProgressDisplay) throws -> Bool {
+  private func follow(_ array: String?, _ count: Int, _ progress: ProgressDisplay) -> Bool {
     guard let array else { return true }
     var rounds = 0
-    while try isInQueue(array) {
+    while slurm.isInQueue(array) {
       for _ in 0..<10 {
         if Interruption.isRequested { return false }
         usleep(100_000)
@@ -182,26 +167,6 @@ struct SlurmSweep {
   }
 
   private func runs(_ count: Int) -> Int { (1...count).reduce(0) { $0 + (ResultSet.count(in: part($1)) ?? 0) } }
-
-  private func isInQueue(_ job: String) throws -> Bool {
-    // Slurm forgets a job some minutes after its end, and `squeue` then fails.
-    guard let answer = try? Self.tool("squeue", ["--noheader", "--jobs=\(job)", "--states=all", "--format=%T"])
-    else { return false }
-    let live = ["PENDING", "RUNNING", "COMPLETING", "CONFIGURING", "SUSPENDED", "REQUEUED", "RESIZING", "STOPPED"]
-    return answer.split(whereSeparator: \.isWhitespace).contains { live.contains(String($0)) }
-  }
-
-  /// - Returns: what the tool wrote to standard output.
-  private static func tool(_ name: String, _ arguments: [String]) throws -> String {
-    let tool = try ChildProcess(["/usr/bin/env", name] + arguments, errors: .kept)
-    let text = tool.rest()
-    switch tool.wait().status {
-    case 0: return text
-    case 127: throw CommandError(.missingTool, "\(name) was not found; expected Slurm's commands on the PATH")
-    default:
-      throw CommandError(.internalError, "\(name): \(tool.said.trimmingCharacters(in: .whitespacesAndNewlines))")
-    }
-  }
 
   /// `1-3,7`.
   static func ranges(_ numbers: [Int]) -> String {

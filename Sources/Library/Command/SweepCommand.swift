@@ -54,20 +54,7 @@ struct SweepCommand: ParsableCommand {
   @Option(help: "Number of worker processes; by default one for each core.")
   var jobs: Int?
 
-  enum Engine: String, ExpressibleByArgument, CaseIterable { case local, slurm }
-
-  @Option(help: "Run on this machine, or as an array job of Slurm.")
-  var engine = Engine.local
-
-  @Option(
-    help: ArgumentHelp("With Slurm: number of parts; by default each has at least 1,000 runs.", valueName: "n"))
-  var parts: Int?
-
-  @Option(
-    parsing: .unconditionalSingleValue,
-    help: ArgumentHelp(
-      "With Slurm: pass this option to sbatch, such as --partition=long; may be repeated.", valueName: "option"))
-  var sbatch: [String] = []
+  @OptionGroup var engine: EngineOptions
 
   @Flag(name: .customLong("no-report"), help: "Keep no files and pages of failures.")
   var noReport = false
@@ -75,20 +62,10 @@ struct SweepCommand: ParsableCommand {
   @OptionGroup var output: ResultsOutput
 
   func validate() throws {
-    if engine == .slurm {
-      let local: [(String, Bool)] = [
-        ("--shard", shard != nil), ("--budget", budget != nil), ("--fail-fast", failFast), ("--retry", retry),
-        ("--jobs", jobs != nil),
-      ]
-      if let (name, _) = local.first(where: \.1) {
-        throw ValidationError("\(name) and --engine slurm exclude each other")
-      }
-      if let parts, !(1...SlurmSweep.partLimit).contains(parts) {
-        throw ValidationError("--parts is a number from 1 to \(SlurmSweep.partLimit)")
-      }
-    } else if parts != nil || !sbatch.isEmpty {
-      throw ValidationError("--parts and --sbatch go with --engine slurm")
-    }
+    try engine.check(local: [
+      ("--shard", shard != nil), ("--budget", budget != nil), ("--fail-fast", failFast), ("--retry", retry),
+      ("--jobs", jobs != nil),
+    ])
     try Jobs.check(jobs)
     guard memory.bytes >= 256 << 20 else { throw ValidationError("--memory is a size from 256MiB") }
   }
@@ -99,7 +76,7 @@ struct SweepCommand: ParsableCommand {
     if !output.quiet { ScenarioFiles.tellLeftovers(in: paths) }
     Interruption.listen()
     for file in [output.junit, output.csv].compactMap(\.self) { try OutputFile.prepare(file) }
-    let end = engine == .slurm ? try SlurmSweep(command: self, grid: grid).run() : try local(grid, shard).run()
+    let end = engine.isSlurm ? try SlurmSweep(command: self, grid: grid).run() : try local(grid, shard).run()
     var summary = try end.results.summary()
     summary.isStopped = end.stop != .done
     if !noReport, end.stop != .interrupted {

@@ -28,7 +28,7 @@ final class TrialLog {
   /// - Parameter isFresh: whether the earlier results of this part are dropped.
   init(in folder: String, _ shard: Shard, identity: String, isFresh: Bool) throws {
     self.identity = identity
-    path = "\(folder)/trials-\(shard.number)-of-\(shard.count).jsonl"
+    path = Self.path(in: folder, part: shard.number, of: shard.count)
     try OutputFile.prepare(path)
     let own = isFresh ? [] : Self.read(path)
     outdated = own.filter { $0.identity != identity }
@@ -56,6 +56,15 @@ final class TrialLog {
       }
     }
     return "\(digest)"
+  }
+
+  /// The number of results that a part has so far.
+  static func count(in folder: String, part: Int, of parts: Int, identity: String) -> Int {
+    read(path(in: folder, part: part, of: parts)).count { $0.identity == identity }
+  }
+
+  private static func path(in folder: String, part: Int, of parts: Int) -> String {
+    "\(folder)/trials-\(part)-of-\(parts).jsonl"
   }
 
   private static func read(_ path: String) -> [Row] {

@@ -28,7 +28,7 @@ final class MachineHost: @unchecked Sendable {
   let network: MachineNetwork
   let kind: Kind
   let image: MachineImage?
-  private let limits: MachineLimits
+  let limits: MachineLimits
   // These have to be set before the first start.
   var logsCalls = false
   var capturesPackets = false
@@ -118,9 +118,7 @@ final class MachineHost: @unchecked Sendable {
     case .isolated(let image):
       let isolated = try VirtualMachine(image, network, limits: limits, observer, logsCalls: logsCalls)
       machine = isolated
-      let folder = NodeFolder(
-        path: isolated.root, base: MachineImage.workingFolder.dropFirst() + "/", fixed: image.paths)
-      observer.disk = HostedDisk(folder, model: fileSystem)
+      observer.disk = HostedDisk(image.disk(in: isolated.root), model: fileSystem)
     case .shared(let run):
       let folder = run.folder(for: name)
       machine = try VirtualMachine(folder: folder.path, limits: limits, observer, logsCalls: logsCalls)

@@ -5,9 +5,9 @@ import Foundation
 
 /// The file system with which an isolated machine starts: the installed software of the real machine, read-only, and empty
 /// folders for everything else. All that programs can write is on the simulated disk, except for the temporary folders.
-package struct MachineImage: Sendable {
+package struct MachineImage: Hashable, Sendable {
   /// A real file or folder that programs can read at another path.
-  package struct Mount: Sendable {
+  package struct Mount: Hashable, Sendable {
     let real: String
     let shown: String
 
@@ -29,15 +29,18 @@ package struct MachineImage: Sendable {
   ]
 
   let name: String
-  private let hosts: [(name: String, ip: UInt32)]
+  private let names: [String]
+  private let addresses: [UInt32]
   private let mounts: [Mount]
 
   /// - Parameter hosts: the names that programs can resolve.
   package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount]) {
     self.name = name
-    self.hosts = hosts
+    (names, addresses) = (hosts.map(\.name), hosts.map(\.ip))
     self.mounts = mounts
   }
+
+  private var hosts: [(name: String, ip: UInt32)] { zip(names, addresses).map { ($0, $1) } }
 
   /// Whether a real folder can be mounted at this path. The others are there already, or belong to the machine itself.
   package static func canMount(at path: String) -> Bool {
@@ -82,10 +85,19 @@ package struct MachineImage: Sendable {
 
   /// Removes what programs have written to the temporary folders of the machine with this root.
   package func emptyTemporaryFolders(in root: String) {
-    for folder in Self.temporaryFolders {
+    for folder in temporaryFolders(in: root) { folder.wipe() }
+  }
+
+  func temporaryFolders(in root: String) -> [NodeFolder] {
+    Self.temporaryFolders.map { folder in
       let fixed = paths.filter { ("/" + $0).hasPrefix(folder + "/") }.map { String($0.dropFirst(folder.count)) }
-      NodeFolder(path: root + folder, fixed: Set(fixed)).wipe()
+      return NodeFolder(path: root + folder, fixed: Set(fixed))
     }
+  }
+
+  /// The disk of the machine with this root.
+  package func disk(in root: String) -> NodeFolder {
+    NodeFolder(path: root, base: Self.workingFolder.dropFirst() + "/", fixed: paths)
   }
 
   /// A real path of the mounts that does not exist.

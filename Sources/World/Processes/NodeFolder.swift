@@ -45,7 +45,7 @@ package final class RunFolder {
 /// The real files of a node, which survive its restarts. Other file systems that are mounted in the folder are no part of it.
 /// It is only used while no process of the node runs.
 package final class NodeFolder {
-  private typealias Name = [UInt8]
+  fileprivate typealias Name = [UInt8]
   /// The names from the root on, each with the file that it stands for.
   private typealias Path = [Step]
   private struct Step: Hashable {
@@ -158,6 +158,42 @@ package final class NodeFolder {
     return (UInt64(status.st_ino), UInt64(outer.st_ino))
   }
 
+  // MARK: Copies in memory
+
+  struct SavedFile: Sendable {
+    fileprivate let path: [Name]
+    fileprivate let mode: mode_t
+    fileprivate let content: SparseBytes
+  }
+
+  /// Each folder comes before its entries. Returns nil if a file has several names.
+  func save() -> [SavedFile]? {
+    var (files, hasLinks) = ([SavedFile](), false)
+    var folders: [UInt64: [Name]] = [:]
+    walk(before: { found in
+      let path = folders[found.folderInode].map { $0 + [found.name] } ?? []
+      if found.kind == S_IFDIR { folders[UInt64(found.status.st_ino)] = path }
+      guard !path.isEmpty, !fixed.contains(found.path) || found.path + "/" == base else { return }
+      if found.kind != S_IFDIR, found.status.st_nlink > 1 { hasLinks = true }
+      files.append(SavedFile(path: path, mode: found.status.st_mode, content: found.content))
+    })
+    return hasLinks ? nil : files
+  }
+
+  /// Replaces all files by those that a folder with the same fixed entries has saved.
+  func restore(_ files: [SavedFile]) {
+    func visit(_ file: SavedFile, _ body: (Int32, [CChar]) -> Void) {
+      let folder = openFolder(file.path.dropLast())
+      body(folder, file.path[file.path.count - 1].text)
+      close(folder)
+    }
+    wipe()
+    for file in files { visit(file) { Self.make($1, in: $0, mode: file.mode.opened, file.content) } }
+    for file in files.reversed() where file.mode != file.mode.opened {
+      visit(file) { fchmodat($0, $1, file.mode, 0) }
+    }
+  }
+
   // MARK: Crash states
 
   /// Changes the real files, which are as programs see them in the model, into those of a state.
@@ -170,7 +206,7 @@ package final class NodeFolder {
       _ paths: [Path], where isMeant: (FileSystem.Node) -> Bool, _ body: (Int32, [CChar], FileSystem.Node) -> Void
     ) {
       for path in paths where isMeant(path[path.count - 1].node) {
-        let folder = openFolder(path.dropLast())
+        let folder = openFolder(path.dropLast().map(\.name)[...])
         body(folder, path[path.count - 1].name.text, path[path.count - 1].node)
         close(folder)
       }
@@ -223,10 +259,10 @@ package final class NodeFolder {
   }
 
   /// It follows no link, because that could lead this process to the files of the real machine.
-  private func openFolder(_ steps: ArraySlice<Step>) -> Int32 {
-    steps.reduce(open(path, O_DIRECTORY | O_CLOEXEC)) { outer, step in
+  private func openFolder(_ names: ArraySlice<Name>) -> Int32 {
+    names.reduce(open(path, O_DIRECTORY | O_CLOEXEC)) { outer, name in
       defer { close(outer) }
-      return openat(outer, step.name.text, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+      return openat(outer, name.text, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
     }
   }
 

@@ -79,6 +79,44 @@ struct HuntTests {
     }
   }
 
+  @Test("The points of a sweep take turns, and a finding has the settings of its point")
+  func points() throws {
+    try Tool.within { folder in
+      let vary = "sweep.vary={cluster.nodes+disks: [[3, {}], [5, {lost: 100%, budget: unlimited}]]}"
+      let early = try hunt([Tool.leaderCrash], "--set", vary, "--runs", "1", "--out", "h", in: folder)
+      #expect(early.status != 0 && early.output.contains("No run with cluster.nodes+disks="), "\(early.text)")
+      let answer = try hunt(
+        [Tool.leaderCrash], "--set", vary, "--runs", "600", "--fail-fast", "--out", "h", in: folder)
+      #expect(answer.status == 1 && answer.errors.contains("The 2 points"), "\(answer.text)")
+      let finding = try String(contentsOfFile: "\(folder)/h/finding-1.yaml", encoding: .utf8)
+      #expect(finding.contains("lost: 100%") && !finding.contains("sweep"), "\(finding)")
+    }
+  }
+
+  @Test("Joined keys need one value each")
+  func joinedKeys() throws {
+    let answer = try Tool.run("validate", Tool.leaderCrash, "--set", "duration+cluster.nodes=[20s]")
+    #expect(answer.status == 65 && answer.errors.contains("expected a list of 2 values"), "\(answer.text)")
+  }
+
+  @Test("Ctrl-C while a failure is shrunk does not say that nothing was found", .timeLimit(.minutes(2)))
+  func interruptedWhileShrinking() throws {
+    try Tool.within { folder in
+      let (process, output, errors) = (Process(), Pipe(), Pipe())
+      process.executableURL = URL(fileURLWithPath: Tool.path)
+      process.arguments = ["hunt", "--fail-fast", "--out", folder, "--set", "duration=10m"] + Self.lazy
+      (process.standardOutput, process.standardError) = (output, errors)
+      try process.run()
+      // The counts are printed when the search is over.
+      var text = output.fileHandleForReading.availableData
+      process.interrupt()
+      text += output.fileHandleForReading.readDataToEndOfFile()
+      process.waitUntilExit()
+      #expect(process.terminationStatus == 130)
+      #expect(!String(decoding: text, as: UTF8.self).contains("Nothing was found"))
+    }
+  }
+
   @Test(
     "It uses the scenario's actions, and does not pass while an assertion is not reached",
     .enabled(if: ServerRun.isPossible))

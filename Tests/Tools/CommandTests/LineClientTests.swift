@@ -114,7 +114,7 @@ struct LineClientTests {
       ("bank", "{ready: redis}", "[serializable]", "this is about transactions of reads and writes"),
       (
         "bank", "{ready: redis, options: {prot: 1}}", "[safety]",
-        "the client has no such option; expected port or lease"
+        "the client has no such option; expected port, lease, user or password"
       ),
       ("bank", "{ready: postgres, options: {isolation: serialisable}}", "[safety]", "expected read uncommitted"),
       ("bank", "{ready: postgres, options: {rollback_every: 0}}", "[safety]", "rollback_every"),

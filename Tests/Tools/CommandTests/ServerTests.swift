@@ -293,6 +293,8 @@ struct ExtensionTests {
     "A scenario takes the keys that it lacks from the one that it extends",
     arguments: [
       ("{name: a, extends: \(Tool.leaderCrash), seed: 99}", "seed: 99\nduration: 20s"),
+      ("{name: a, extends: \(Tool.leaderCrash), cluster.nodes: 7}", "nodes: 7"),
+      ("{name: a, extends: \(Tool.leaderCrash), cluster.nodse: 7}", "did you mean 'nodes'"),
       ("{extends: \(Tool.leaderCrash)}", "has no key 'name'"), ("{name: a, extends: a.yaml}", "expected no cycle"),
       ("{name: a, extends: b.yaml}", "a.yaml:1:20: extends: b.yaml"),
     ])

@@ -48,14 +48,16 @@ private struct Understudy {
   }
 
   func sweep(_ arguments: String...) throws -> Tool.Answer {
+    try run(["sweep", "\(folder)/quick.yaml"] + arguments)
+  }
+
+  func run(_ arguments: [String]) throws -> Tool.Answer {
     let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
-    return try Tool.run(
-      ["sweep", "\(folder)/quick.yaml", "--engine", "slurm"] + arguments, environment: ["PATH": "\(folder):\(path)"]
-    )
+    return try Tool.run(arguments + ["--engine", "slurm"], environment: ["PATH": "\(folder):\(path)"])
   }
 }
 
-@Suite("Sweeps with Slurm", .serialized)
+@Suite("Sweeps and hunts with Slurm", .serialized)
 struct SlurmTests {
   @Test("A sweep with Slurm gives the same results as on one machine, in one file")
   func whole() throws {
@@ -73,6 +75,21 @@ struct SlurmTests {
       // Finished results are shown without running anything.
       #expect(try slurm.sweep("--out", "\(folder)/a").status == 0)
       #expect(slurm.calls.count == 2)
+    }
+  }
+
+  @Test("A hunt with Slurm has the runs of one on this machine, and names a part that was lost")
+  func hunt() throws {
+    try SweepFixture.within { (folder: String) throws -> Void in
+      let slurm = try Understudy(in: folder)
+      let hunt = ["hunt", Tool.leaderCrash, "--runs", "8", "--seed", "5", "--out"]
+      let answer = try slurm.run(hunt + ["\(folder)/a", "--parts", "3"])
+      #expect(answer.status == 0 && !answer.errors.contains("warning"), "\(answer.text)")
+      #expect(try answer.output == Tool.run(hunt + ["\(folder)/b"]).output)
+      try slurm.lose(2, times: 1)
+      #expect(try slurm.run(hunt + ["\(folder)/c", "--parts", "3"]).errors.contains("part 2 has added no run"))
+      for part in 1...3 { try slurm.lose(part, times: 1) }
+      #expect(try slurm.run(hunt + ["\(folder)/d", "--parts", "3"]).status == 2)
     }
   }
 

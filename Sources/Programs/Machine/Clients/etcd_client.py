@@ -4,6 +4,7 @@ import base64
 import json
 import select
 import socket
+import time
 
 from faultline_client import Conflict, Failed, OptimisticClient, serve
 
@@ -23,8 +24,9 @@ class Refused(Exception):
 class Channel:
     """A connection for HTTP/1.1. Unlike `http.client`, it tells whether more of a stream has arrived."""
 
-    def __init__(self, address):
+    def __init__(self, address, token=None):
         self.socket, self.buffer = socket.create_connection(address), b""
+        self.authorization = f"Authorization: {token}\r\n" if token else ""
 
     def has_data(self, seconds):
         return bool(self.buffer or select.select([self.socket], [], [], seconds)[0])
@@ -42,7 +44,7 @@ class Channel:
 
     def send(self, path, request):
         body = json.dumps(request)
-        self.socket.sendall(f"POST /v3/{path} HTTP/1.1\r\nHost: etcd\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        self.socket.sendall(f"POST /v3/{path} HTTP/1.1\r\nHost: etcd\r\n{self.authorization}Content-Length: {len(body)}\r\n\r\n{body}".encode())
 
     def headers(self):
         return dict(line.lower().split(b":", 1) for line in iter(self.take, b"\r\n") if b":" in line)
@@ -62,11 +64,15 @@ class Channel:
 
 
 class EtcdClient(OptimisticClient):
-    stream = None
+    stream = token = None
 
     def connect(self):
         self.address = self.server, self.port(2379)
-        self.channel = Channel(self.address)
+        self.channel = Channel(self.address, self.token)
+        if "user" in self.options and not self.token:
+            self.token = self.call("auth/authenticate", name=self.options["user"], password=self.options.get("password", ""))["token"]
+            self.channel.socket.close()
+            self.connect()
 
     def call(self, path, **request):
         self.channel.send(path, request)
@@ -95,7 +101,8 @@ class EtcdClient(OptimisticClient):
     # Locks
 
     def acquire(self):
-        self.lease = self.call("lease/grant", TTL=int(self.options.get("lease", 2)))["ID"]
+        self.seconds, self.renewed = int(self.options.get("lease", 2)), time.monotonic()
+        self.lease = self.call("lease/grant", TTL=self.seconds)["ID"]
         self.channel.send("lock/lock", {"name": encoded("lock"), "lease": self.lease})
         if not self.channel.has_data(0.5):
             self.channel.socket.close()
@@ -110,8 +117,14 @@ class EtcdClient(OptimisticClient):
         raise Failed("the lease has expired")
 
     def renew(self):
+        asked = time.monotonic()
         if "TTL" not in self.call("lease/keepalive", ID=self.lease)["result"]:
+            age = time.monotonic() - self.renewed
+            # The margin allows for clocks that run at different speeds.
+            is_early = self.options.get("leases") == "checked" and age < self.seconds * 0.9
+            assert not is_early, f"a lease of {self.seconds} s has expired {age:.1f} s after it was renewed"
             raise Failed("the lease has expired")
+        self.renewed = asked
 
     def release(self):
         self.call("lease/revoke", ID=self.lease)
@@ -130,7 +143,7 @@ class EtcdClient(OptimisticClient):
                 raise
 
     def open_watch(self, revision):
-        self.stream, self.next = Channel(self.address), revision
+        self.stream, self.next = Channel(self.address, self.token), revision
         self.stream.send("watch", {"create_request": {"key": encoded("w"), "range_end": encoded("x"), "start_revision": revision}})
         self.stream.headers()
 

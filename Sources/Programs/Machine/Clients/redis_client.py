@@ -15,7 +15,8 @@ SWAP = "return (redis.call('get', KEYS[1]) or 'absent') == ARGV[1] and redis.cal
 class RedisClient(OptimisticClient):
     def connect(self):
         # A bare connection, since the pool of redis-py sends a command again if its connection breaks.
-        self.connection = redis.Connection(host=self.server, port=self.port(6379), decode_responses=True)
+        account = {"username": self.options.get("user"), "password": self.options.get("password")}
+        self.connection = redis.Connection(host=self.server, port=self.port(6379), decode_responses=True, **account)
         self.connection.connect()
         self.name = os.urandom(8).hex()
         self.lease = round(1000 * float(self.options.get("lease", 2)))

@@ -36,12 +36,12 @@ enum ReadyClient: String, CaseIterable, Sendable {
   /// The names of its options.
   var options: [String] {
     switch self {
-    case .etcd: ["port", "lease", "reads"]
+    case .etcd: ["port", "lease", "leases", "reads", "user", "password"]
     case .http: ["port", "path"]
     case .mariadb, .mysql, .postgres: ["port", "user", "password", "database", "isolation", "rollback_every"]
     case .mongodb: ["port", "read_concern", "write_concern"]
     case .nats: ["port", "replicas"]
-    case .redis: ["port", "lease"]
+    case .redis: ["port", "lease", "user", "password"]
     case .zookeeper: ["port", "lease", "reads"]
     }
   }
@@ -58,6 +58,7 @@ enum ReadyClient: String, CaseIterable, Sendable {
         throw field.mismatch(expected: expected)
       }
     case "reads": _ = try field.word(of: ["local", "linearizable"])
+    case "leases": _ = try field.word(of: ["checked", "unchecked"])
     case "read_concern": _ = try field.word(of: ["local", "available", "majority", "linearizable", "snapshot"])
     case "isolation":
       let levels = ["read uncommitted", "read committed", "repeatable read", "serializable"]

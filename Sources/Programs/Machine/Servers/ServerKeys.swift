@@ -81,6 +81,10 @@ extension ServerSettings.Program {
         "setup", \.setup, placeholders.command,
         "A command that runs before the server if the node's disk is empty. What it writes is durable.")
       Key(
+        "reuse_setup", \.reusesSetup, .flag,
+        "Whether all seeds share the files of the first `setup`, which then runs once and with a seed of its own."
+      ).written { $0.reusesSetup }
+      Key(
         "processes", \.processes, placeholders.commands,
         "Further processes that start and stop with the server, by name: `{exporter: redis_exporter}`."
       ).written { !$0.processes.isEmpty }.otherwise("none")

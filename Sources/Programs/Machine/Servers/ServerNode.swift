@@ -20,6 +20,8 @@ final class ServerNode: HostRole {
   private var phase = Phase.new
   /// The setup command, or the server followed by the further processes with their names.
   private var processes: [(name: String?, process: any HostedProcess)] = []
+  /// What takes the place of the setup command, and when that would have ended.
+  private var keptSetup: (setup: KeptSetup, end: Instant)?
   /// The last signal that has asked a process to end, by the name of the process.
   private var requestsToEnd: [String?: (signal: Int32, at: Instant)] = [:]
 
@@ -71,6 +73,7 @@ final class ServerNode: HostRole {
     deadline = .never
     if let stop = host.faults.stop { begin(stop, on: host) }
     if phase == .new { try host.isSetUp ? startServer(on: host) : setUp(host) }
+    if phase == .settingUp { try followKeptSetup(on: host) }
     for place in processes.indices.reversed() { try follow(place, on: host) }
     if phase == .running { try runChecks(on: host) }
     guard case .stopping(let killsAt) = phase else { return }
@@ -141,7 +144,29 @@ final class ServerNode: HostRole {
     try writeFiles(on: host)
     guard let setup = settings.setup else { return try startServer(on: host) }
     phase = .settingUp
+    keptSetup = kept(setup, on: host).map { ($0, host.clock + $0.duration) }
+    guard keptSetup == nil else { return }
     processes = [(nil, try settings.launch(setup, number: 1, mergesOutput: true, on: host))]
+  }
+
+  private func kept(_ setup: ServerCommand, on host: MachineHost) -> KeptSetup? {
+    // A disk that replaces another one must not get the same random identifiers.
+    guard settings.reusesSetup, !host.hasEverBeenSetUp, let image = host.image else { return nil }
+    let order = KeptSetup.Order(
+      settings.expand(setup, on: host), files: settings.files.mapValues { host.expand($0) }, image: image,
+      ip: host.network.stack.ip, limits: host.limits, wall: host.wall)
+    return KeptSetup.of(order)
+  }
+
+  private func followKeptSetup(on host: MachineHost) throws {
+    guard let (setup, end) = keptSetup, let machine = host.virtual else { return }
+    guard end <= host.clock else { return deadline = end }
+    setup.restore(on: machine)
+    for line in setup.output {
+      try host.log(line)
+      host.takeAssertion(in: line)
+    }
+    try startServer(on: host)
   }
 
   private func startServer(on host: MachineHost) throws {

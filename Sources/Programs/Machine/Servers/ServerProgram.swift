@@ -29,6 +29,7 @@ extension ServerSettings {
 
     var command: ServerCommand?
     var setup: ServerCommand?
+    var reusesSetup = false
     var processes: [String: ServerCommand] = [:]
     var files: [String: String] = [:]
     var environment: [String: String] = [:]
@@ -66,11 +67,15 @@ extension ServerSettings {
       _ command: ServerCommand, number: UInt64, _ more: [String: String] = [:], hasInput: Bool = false,
       mergesOutput: Bool, on host: MachineHost
     ) throws -> any HostedProcess {
-      // A list can become several words, and any other placeholder stays one.
-      let whole = ProcessCommand(
+      try host.launch(
+        expand(command, more, on: host), number: number, hasInput: hasInput, mergesOutput: mergesOutput)
+    }
+
+    /// A list can become several words, and any other placeholder stays one.
+    func expand(_ command: ServerCommand, _ more: [String: String] = [:], on host: MachineHost) -> ProcessCommand {
+      ProcessCommand(
         command.mapTexts(host.expandLists).words.map { host.expand($0, more) },
         environment: wholeEnvironment.mapValues { host.expand($0) }, shufflesThreads: shufflesThreads)
-      return try host.launch(whole, number: number, hasInput: hasInput, mergesOutput: mergesOutput)
     }
   }
 
