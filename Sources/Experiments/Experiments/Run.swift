@@ -226,7 +226,8 @@ package struct Run: Sendable {
       explanation: explanation, proof: proof, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
-      crashPoints: processes?.crashPoints ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints)
+      crashPoints: processes?.crashPoints ?? [], sightings: processes?.sightings ?? [],
+      files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints)
     if let remark = companion?.remark ?? processes?.remark ?? result.losses,
       let first = result.findings.firstIndex(where: { $0.outcome != .held })
     {
@@ -309,6 +310,8 @@ package struct RunResult: Hashable, Sendable {
   package let startedFiles: Set<String>?
   package let approximations: [Approximation]
   package let crashPoints: [CrashPoint]
+  package let sightings: [Sighting]
+  package let files: [ProgramFile]
   /// The packets of real programs as a pcap file; empty unless they were requested.
   package let capture: [UInt8]
   /// Intermediate states of the run, for comparison with a replay.

@@ -21,6 +21,14 @@ extension Shrinker {
   }
 
   mutating func minimiseFaults() {
+    // A failure mostly needs only one or two kinds of faults, whose occurrences are spread over the run.
+    let all = best.scenario.faults
+    let kinds = Set(all.map { $0.actions[0].kind }).sorted()
+    if usesRealProcesses, kinds.count < all.count {
+      _ = minimise(kinds, "kinds of faults") { scenario, kept in
+        scenario.with(faults: all.filter { kept.contains($0.actions[0].kind) })
+      }
+    }
     _ = minimise(best.scenario.faults, "faults") { $0.with(faults: $1) }
     minimiseBranches()
   }

@@ -83,7 +83,7 @@ package struct Shrinker {
     self.tell = tell
   }
 
-  private var usesRealProcesses: Bool { best.scenario.cluster.program.kind.usesRealProcesses }
+  var usesRealProcesses: Bool { best.scenario.cluster.program.kind.usesRealProcesses }
 
   var goesOn: Bool { !isInterrupted() && mayGoOn() }
 

@@ -16,7 +16,8 @@ struct HuntCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "hunt", abstract: "Search for failures of a scenario, with faults that Faultline chooses.",
     discussion: """
-      Runs the cluster and the workload again and again, each time with other faults. Each way to fail is repeated, \
+      Runs the cluster and the workload again and again, each time with other faults. A run that shows \
+      something new is kept, and continued differently from that moment. Each way to fail is repeated, \
       shrunk, and left as a scenario with its page. The same command goes on where the last one ended, and sums up all \
       parts whose files are in the folder. Exit codes: 0 nothing was found · 1 a finding · 2 inconclusive · 3 a failure \
       did not repeat · 65 bad input · 130 interrupted.
@@ -64,6 +65,9 @@ struct HuntCommand: AsyncParsableCommand {
   @Flag(help: "Only search, and leave the findings to a later command with --runs 0.")
   var noReport = false
 
+  @Flag(help: "Let no run learn from the others.")
+  var independent = false
+
   @Flag(help: "Drop the results in the folder, and begin with the first run.")
   var again = false
 
@@ -76,18 +80,19 @@ struct HuntCommand: AsyncParsableCommand {
   func run() async throws {
     let shard = try shard?.shard() ?? .whole
     let given = try Run(at: path, seed: seed, settings: settings.texts)
-    let trials = try trials(of: given)
+    var corpus = Corpus(try points(of: given), seed: given.seed, isGuided: !independent)
     if let junit { try OutputFile.prepare(junit) }
     Interruption.listen()
     FreedMemory.keepForNextRun()
-    let calm = try runWithoutFaults(trials.points[0].calm, seed: given.seed)
+    let calm = try runWithoutFaults(&corpus)
     let folder = out ?? "results/hunts/\(calm.scenario.name)"
-    let options = "\(Version.current) \(given.seed) \(given.scenario.huntText) \(trials.points.map(\.settings))"
+    let options =
+      "\(Version.current) \(given.seed) \(independent) \(given.scenario.huntText) \(corpus.points.map(\.settings))"
     let identity = TrialLog.identity(of: calm, at: path, options: options)
     if let parts = engine.parts { try searchWithSlurm(in: folder, parts: parts, identity: identity) }
     let log = try TrialLog(in: folder, shard, identity: identity, isFresh: again)
-    let hunt = Hunt(trials, calm: calm, log: log, shard: shard)
-    if !engine.isSlurm { try await search(hunt, numbers: hunt.nextNumbers()) }
+    let hunt = Hunt(corpus, calm: calm, log: log, shard: shard)
+    if !engine.isSlurm { try await search(hunt) }
     if noReport { throw Interruption.isRequested ? ExitCode.interrupted : .success }
     let report = HuntReport(hunt, in: folder, jobs: jobs.count, shrinking: shrink.time)
     let verdict = try report.write(junit: junit)
@@ -95,43 +100,61 @@ struct HuntCommand: AsyncParsableCommand {
     if verdict != .pass { throw ExitCode(verdict.exitCode) }
   }
 
-  private func trials(of run: Run) throws -> HuntTrials {
+  private func points(of run: Run) throws -> [HuntPoint] {
     guard run.scenario.cluster.program.processes?.isRealTime != true else {
       throw CommandError(.badInput, "\(path): the processes run in real time, so that no finding could be repeated")
     }
-    let trials = HuntTrials(run.scenario, points: try points(of: run.scenario), seed: run.seed)
-    let first = trials.points[0]
-    let hasActions = trials.points.contains { !$0.plan.actions.isEmpty }
+    let points = try variations(of: run.scenario).map { scenario, settings in
+      HuntPoint(scenario.changed { $0.seed = run.seed }, settings: settings)
+    }
+    let first = points[0]
+    let hasActions = points.contains { !$0.plan.actions.isEmpty }
     let names =
-      trials.points.flatMap(\.kinds).distinct.map(\.rawValue) + (hasActions ? ["the scenario's actions"] : [])
+      points.flatMap(\.kinds).distinct.map(\.rawValue) + (hasActions ? ["the scenario's actions"] : [])
     guard !names.isEmpty else {
       throw CommandError(.badInput, "\(path): `hunt` leaves no kind of fault; expected at least one")
     }
-    let times = [first.window.lowerBound, first.window.upperBound].map { HumanFormat.moment($0.nanoseconds) }
+    let times = [first.window.lowerBound, first.window.upperBound].map { HumanFormat.moment($0.count) }
     var own = run.scenario.faults.isEmpty ? "" : " The scenario's own faults are left out."
-    if trials.points.count > 1 { own += " The \(trials.points.count) points of its sweep take turns." }
+    if points.count > 1 { own += " The \(points.count) points of its sweep share the time." }
     Terminal.tell(
       "Hunting in \(run.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(names.joined(separator: ", ")).\(own)\n"
     )
-    return trials
-  }
-
-  private func points(of scenario: Scenario) throws -> [Scenario] {
-    guard scenario.sweep?.variations.isEmpty == false, ScenarioFiles.isScenario(path) else { return [] }
-    var points: [Scenario] = []
-    _ = try ScenarioReader.read(path: path, settings: ScenarioFiles.settings(settings.texts)) { points.append($0) }
-    for point in points { try point.requireMachine(path) }
     return points
   }
 
+  private func variations(of scenario: Scenario) throws -> [(Scenario, settings: String)] {
+    guard scenario.sweep?.variations.isEmpty == false, ScenarioFiles.isScenario(path) else {
+      return [(scenario, "")]
+    }
+    var points: [Scenario] = []
+    _ = try ScenarioReader.read(path: path, settings: ScenarioFiles.settings(settings.texts)) { points.append($0) }
+    for point in points { try point.requireMachine(path) }
+    return zip(points, scenario.sweep?.points ?? []).map { ($0, $1.map(\.text).joined(separator: ", ")) }
+  }
+
   /// A cluster that fails without any fault would fail in all runs.
-  private func runWithoutFaults(_ scenario: Scenario, seed: UInt64) throws -> RunResult {
-    guard
-      let result = try? Run(scenario, seed: seed, telemetry: .off).perform(progress: { _ in
+  private func runWithoutFaults(_ corpus: inout Corpus) throws -> RunResult {
+    func perform() throws -> RunResult {
+      let result = try? corpus.calm.run(budget: Run.standardBudget).perform(progress: { _ in
         !Interruption.isRequested
-      }),
-      !Interruption.isRequested
-    else { throw ExitCode.interrupted }
+      })
+      guard let result, !Interruption.isRequested else { throw ExitCode.interrupted }
+      return result
+    }
+    var result = try perform()
+    // A program that checks its own code notices the probes.
+    if result.huntVerdict != .pass, !result.files.isEmpty {
+      corpus.isGuided = false
+      let plain = try perform()
+      corpus.isGuided = plain.digest == result.digest
+      if !corpus.isGuided {
+        Terminal.tell(
+          "warning: the program runs differently while its functions are watched, so the hunt goes on as with --independent\n"
+        )
+        result = plain
+      }
+    }
     if let reason = result.notRepeatable {
       Terminal.tell("warning: findings may not be repeatable, because \(reason)\n")
     }
@@ -146,6 +169,7 @@ struct HuntCommand: AsyncParsableCommand {
     var words = [Invocation.executable.path, "hunt", path, "--out", folder, "--jobs", "1", "--no-report"]
     words += settings.texts.flatMap { ["--set", $0] }
     if let seed { words += ["--seed", "\(seed)"] }
+    if independent { words.append("--independent") }
     if let time { words += ["--for", time.defaultValueDescription] }
     let share = runs.map { " --runs $(((\($0) + \(parts) - SLURM_ARRAY_TASK_ID) / \(parts)))" } ?? ""
     let script = "#!/bin/sh\nexec \(Invocation.shell(words)) --shard $SLURM_ARRAY_TASK_ID/\(parts)\(share)\n"
@@ -167,7 +191,7 @@ struct HuntCommand: AsyncParsableCommand {
     }
   }
 
-  private func search(_ hunt: Hunt, numbers: @escaping @Sendable (Int) -> Int) async throws {
+  private func search(_ hunt: Hunt) async throws {
     struct Ended: Error {}
     let limit = time?.time ?? (runs == nil ? .seconds(600) : nil)
     let start = ContinuousClock.now
@@ -177,24 +201,28 @@ struct HuntCommand: AsyncParsableCommand {
     }
     let line = StatusLine(isOn: true, logs: true)
     defer { line.clear() }
-    let (trials, budget) = (hunt.trials, hunt.budget)
+    let budget = hunt.budget
+    var left = runs ?? .max
+    func next() -> (number: Int, order: Corpus.Order)? {
+      guard left > 0, let next = hunt.next() else { return nil }
+      left -= 1
+      return next
+    }
     do {
-      try await inOrder(count: runs ?? .max, jobs: jobs.count) { place -> Hunt.Outcome? in
-        var run = Run(trials.scenario(of: numbers(place)), telemetry: .off, budget: budget)
-        run.faultsMayMiss = true
-        // An interrupt also reaches the processes of a run, which then seem to fail.
-        guard goesOn(), let result = try? run.perform(progress: { _ in goesOn() }), !Interruption.isRequested else {
+      try await inOrder(jobs: jobs.count, next: next) { number, order -> (Int, Hunt.Outcome)? in
+        guard goesOn(), let result = try? order.run(budget: budget).perform(progress: { _ in goesOn() }) else {
           return nil
         }
-        return Hunt.Outcome(result, settings: trials.point(of: numbers(place)).settings)
-      } take: { place, outcome in
-        guard let outcome else { throw Ended() }
-        if try hunt.add(outcome, as: numbers(place)) {
+        // An interrupt also reaches the processes of a run, which then seem to fail.
+        return Interruption.isRequested ? nil : (number, Hunt.Outcome(of: order, result))
+      } take: { finished in
+        guard let (number, outcome) = finished else { throw Ended() }
+        if try hunt.add(outcome, as: number) {
           line.clear()
           let cpu = HumanFormat.duration(ProcessorTime.used.count)
-          let settings = trials.point(of: numbers(place)).settings
+          let settings = hunt.corpus.points[outcome.trial.point].settings
           let end = settings.isEmpty ? "" : "\n  with \(settings)"
-          Terminal.tell("After \(cpu) of CPU time, run \(numbers(place)) \(outcome.sentence.prefix(300))\(end)\n")
+          Terminal.tell("After \(cpu) of CPU time, run \(number) \(outcome.sentence.prefix(300))\(end)\n")
         }
         line.show("\(HumanFormat.duration(start.elapsed.count)): \(hunt.progress)")
         guard failFast, outcome.verdict == .violation else { return }
@@ -202,5 +230,9 @@ struct HuntCommand: AsyncParsableCommand {
         throw Ended()
       }
     } catch is Ended {}
+    guard runs != 0 else { return }
+    line.clear()
+    let (wall, cpu) = (HumanFormat.duration(start.elapsed.count), HumanFormat.duration(ProcessorTime.used.count))
+    Terminal.tell("The search took \(wall), and \(cpu) of CPU time. The same command goes on with further runs.\n")
   }
 }

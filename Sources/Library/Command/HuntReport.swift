@@ -17,11 +17,9 @@ struct HuntReport {
     let result: RunResult
     let isMinimal: Bool
 
-    /// Failures with different messages have one cause if they break the same promise, and need the same kinds of faults.
+    /// Failures have one cause if they have the same symptom, and need the same kinds of faults.
     var cause: [String] {
-      let promise =
-        result.violations.first?.invariant.description ?? result.findings.first { $0.outcome == .violated }?.name
-      return [promise ?? ""] + Set(result.scenario.faults.flatMap(\.actions).map(\.kind)).sorted()
+      [result.symptom ?? ""] + Set(result.scenario.faults.flatMap(\.actions).map(\.kind)).sorted()
     }
   }
 
@@ -43,10 +41,11 @@ struct HuntReport {
     let verdicts = Dictionary(rows.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let counts = rows.isEmpty ? "" : ": " + verdicts.inWords.map(\.words).joined(separator: ", ")
     try Terminal.print(
-      "\(hunt.calm.scenario.name), \(HumanFormat.count(UInt64(rows.count), "run"))\(counts).\n\(coverage)")
+      "\(hunt.calm.scenario.name), \(HumanFormat.count(UInt64(rows.count), "run"))\(counts).\n\(coverage)\(try functions())\(try usualDoubt())"
+    )
     var cases = Interruption.isRequested ? [] : try findings()
     guard !Interruption.isRequested else {
-      Terminal.tell("The same command goes on from here. With --runs 0 it only shrinks what was found.\n")
+      Terminal.tell("With --runs 0, the command only shrinks what was found.\n")
       return .inconclusive
     }
     let doubts = doubts(verdicts)
@@ -68,37 +67,67 @@ struct HuntReport {
   // MARK: Coverage
 
   private var coverage: String {
-    var seen = hunt.calm.behaviors
-    let news = rows.map { _, row in (row.behaviors ?? []).count { seen.insert($0).inserted } }
+    var seen = Set(hunt.calmBehaviors)
+    let news = rows.map { _, row in (row.lesson?.behaviors ?? []).count { seen.insert($0).inserted } }
     let late = news.suffix(rows.count / 2).reduce(0, +)
     let outlook =
       rows.count < 100 || late * 100 > seen.count
       ? "More time is likely to show more."
       : "More time is unlikely to show many more; another workload or further actions may."
     var text =
-      "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(hunt.calm.behaviors.count) of them without faults, "
+      "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(hunt.calmBehaviors.count) of them without faults, "
     text += "and \(late) new in the second half of the runs. \(outlook)\n"
     let missed = hunt.marks.filter { !$0.value && !MarkCount.isProperty($0.key) }.keys.sorted()
     // Most of the rare events that all programs have are about simulated disks and links.
     if !missed.isEmpty, !hunt.calm.scenario.cluster.program.kind.usesRealProcesses {
       text += "Never met: \(missed.joined(separator: ", ")).\n"
     }
-    guard let usual = usualDoubt else { return text }
-    return text + "The most frequent reason for an inconclusive run is like this one: \(usual).\n"
+    return text
   }
 
-  private var usualDoubt: String? {
-    let groups = rows.map(\.row).filter { $0.verdict == .inconclusive }.grouped(by: \.fingerprint)
-    return groups.max { $0.elements.count < $1.elements.count }?.elements[0].sentence
+  /// Writes the list of the functions that no run has called, and returns a sentence about it.
+  private func functions() throws -> String {
+    var (counts, lines) = ([String](), "")
+    let seen = Set(hunt.calmBehaviors + rows.flatMap { $0.row.lesson?.behaviors ?? [] })
+    for file in hunt.calm.files.distinct {
+      let missed = file.functions.filter { !seen.contains(ProgramFile.behavior(of: $0)) }
+      let called = file.functions.count - missed.count
+      guard called > 0 else { continue }
+      counts.append(
+        "\(HumanFormat.count(UInt64(called))) of \(HumanFormat.count(UInt64(file.functions.count))) in \(file.name)"
+      )
+      lines += missed.sorted().map { "\(file.name) \($0)\n" }.joined()
+    }
+    guard !counts.isEmpty else {
+      return hunt.calm.startedFiles == nil || !hunt.corpus.isGuided
+        ? "" : "Functions were not counted: that needs machine code with symbols.\n"
+    }
+    try OutputFile.write(lines.utf8, to: "\(folder)/unreached.txt")
+    return "Functions that were called: \(counts.listed). \(folder)/unreached.txt has the others.\n"
+  }
+
+  /// Writes the scenario of a run with the most frequent reason to be inconclusive, and returns some lines about it.
+  private func usualDoubt() throws -> String {
+    let groups = rows.map(\.row).filter { $0.verdict == .inconclusive }.grouped(by: \.fingerprint).map(\.elements)
+    guard let row = groups.max(by: { $0.count < $1.count })?.first, let trial = row.unjudged else { return "" }
+    let command = try write(
+      hunt.corpus.points[trial.point].scenario(of: trial), as: "inconclusive", comment: row.sentence)
+    let text = "The most frequent reason for an inconclusive run is like this one: \(row.sentence).\n  \(command)\n"
+    let isLivenessChecked = hunt.calm.findings.contains { $0.name == "recovers" }
+    guard !isLivenessChecked, row.sentence.hasPrefix(FaultlineOutcomes.Finding.service) else { return text }
+    return text + "With the expectation `recovers`, a cluster that stops serving would be a finding.\n"
   }
 
   private func doubts(_ verdicts: [Verdict: Int]) -> [String] {
     let missed = hunt.marks.filter { !$0.value && MarkCount.isProperty($0.key) }.keys.sorted()
     let isJudged = (verdicts[.inconclusive] ?? 0) * 2 < rows.count || hunt.calm.verdict == .violation
-    let judged = Set(
-      rows.filter { $0.row.verdict != .inconclusive }.map { hunt.trials.point(of: $0.number).settings })
-    let unjudged = hunt.trials.points.map(\.settings).filter { !judged.contains($0) }
+    let judged = Set(rows.filter { $0.row.verdict != .inconclusive }.map(\.row.lesson?.point))
+    let unjudged = hunt.corpus.points.enumerated().filter { !judged.contains($0.offset) }.map(\.element.settings)
     return missed.map { "No run has reached “\($0)”." }
+      + (hunt.openFailures == 0
+        ? [] : ["Failures of an earlier version have not been repeated yet: \(hunt.openFailures)."])
+      + (verdicts[.violation] == nil || !starts.isEmpty
+        ? [] : ["The faults of the failed runs are missing; use --again."])
       + (isJudged
         ? unjudged.filter { !$0.isEmpty }.map { "No run with \($0) was judged." }
         : ["Too few runs could be judged."])
@@ -106,14 +135,22 @@ struct HuntReport {
 
   // MARK: Findings
 
-  private func findings() throws -> [JUnitXML.Case] {
+  /// For each way to fail, the run with the fewest faults. Each symptom comes once before any comes again.
+  private var starts: [(number: Int, runs: Int, scenario: Scenario)] {
     let groups = rows.filter { $0.row.verdict == .violation }.grouped(by: \.row.fingerprint).map(\.elements)
-    var starts = groups.map {
-      (number: $0[0].number, runs: $0.count, scenario: hunt.trials.scenario(of: $0[0].number))
+    let ranked = groups.grouped(by: \.[0].row.cause).flatMap { $0.elements.enumerated() }.sorted {
+      $0.offset < $1.offset
     }
-    if hunt.calm.verdict == .violation {
-      starts.insert((0, 1, hunt.calm.scenario.changed { $0.seed = hunt.calm.seed }), at: 0)
-    }
+    let calm = hunt.calm.verdict == .violation ? [(number: 0, runs: 1, scenario: hunt.calm.scenario)] : []
+    return calm
+      + ranked.compactMap { _, group in
+        let trial = group.compactMap(\.row.failed).min { $0.faultCount < $1.faultCount }
+        return trial.map { (group[0].number, group.count, hunt.corpus.points[$0.point].scenario(of: $0)) }
+      }
+  }
+
+  private func findings() throws -> [JUnitXML.Case] {
+    let starts = starts
     var findings: [Finding] = []
     var cases: [JUnitXML.Case] = []
     for (number, runs, scenario) in starts.prefix(Self.most) {

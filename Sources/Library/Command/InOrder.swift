@@ -3,23 +3,33 @@
 func inOrder<Output: Sendable>(
   count: Int, jobs: Int, _ work: @Sendable @escaping (Int) -> Output, take: (Int, Output) throws -> Void
 ) async throws {
+  var (numbers, taken) = ((0..<count).makeIterator(), 0)
+  try await inOrder(jobs: jobs, next: { numbers.next() }, work) { output in
+    try take(taken, output)
+    taken += 1
+  }
+}
+
+/// The same for work that depends on earlier results.
+///
+/// - Parameter next: returns nil if there is no work until another result was taken. If none is left to take, that is the end.
+func inOrder<Input: Sendable, Output: Sendable>(
+  jobs: Int, next: () -> Input?, _ work: @Sendable @escaping (Input) -> Output, take: (Output) throws -> Void
+) async throws {
   try await withThrowingTaskGroup(of: (Int, Output).self) { group in
     var (started, taken) = (0, 0)
     var waiting: [Int: Output] = [:]
-    func startNext() {
-      guard started < count else { return }
-      let number = started
-      started += 1
-      group.addTask { (number, work(number)) }
-    }
-    for _ in 0..<jobs { startNext() }
-    while let (number, output) = try await group.next() {
+    while true {
+      while started - taken - waiting.count < jobs, let input = next() {
+        group.addTask { [started] in (started, work(input)) }
+        started += 1
+      }
+      guard let (number, output) = try await group.next() else { return }
       waiting[number] = output
-      while let next = waiting.removeValue(forKey: taken) {
-        try take(taken, next)
+      while let output = waiting.removeValue(forKey: taken) {
+        try take(output)
         taken += 1
       }
-      startNext()
     }
   }
 }

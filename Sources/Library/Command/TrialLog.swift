@@ -14,14 +14,25 @@ final class TrialLog {
     let verdict: Verdict
     let fingerprint, cause: String?
     let sentence: String
-    /// Of a hunt: the behaviors that no earlier run of its part had, and the assertions and rare events that it was the first to meet.
-    var behaviors: [UInt64]?
-    var marks: [String]?
+
+    // Only a hunt has the following.
+    var lesson: Lesson?
+    /// The assertions and rare events that the run was the first to name or to meet, with whether it has met them.
+    var marks: [String: Bool]?
+    /// The run, if no earlier one has failed in this way with as few faults.
+    var failed: Trial?
+    /// The run, if it is the first one that was inconclusive for this reason.
+    var unjudged: Trial?
   }
 
+  /// Those of all parts, by `Row.trial`.
   private(set) var rows: [String: Row] = [:]
-  /// The rows that this part had about another scenario or program.
+  /// Those of this part, in their order.
+  private(set) var own: [Row]
+  /// The runs that a hunt has kept for another version of the scenario or the program, and that have not been repeated since.
   private(set) var outdated: [Row] = []
+  /// The highest number among the runs of this part, in any version.
+  private(set) var lastNumber = 0
   let identity: String
   private let path: String
 
@@ -30,15 +41,20 @@ final class TrialLog {
     self.identity = identity
     path = Self.path(in: folder, part: shard.number, of: shard.count)
     try OutputFile.prepare(path)
-    let own = isFresh ? [] : Self.read(path)
-    outdated = own.filter { $0.identity != identity }
-    // This also drops a last line that is cut short.
-    try OutputFile.write(own.filter { $0.identity == identity }.flatMap(Self.line), to: path)
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-    for name in names.sorted()
-    where name.hasPrefix("trials-") && (!isFresh || name.hasSuffix("-of-\(shard.count).jsonl")) {
-      for row in Self.read("\(folder)/\(name)") where row.identity == identity { rows[row.trial] = row }
+    let earlier = isFresh ? [] : Self.read(path)
+    own = earlier.filter { $0.identity == identity }
+    let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
+    var all = earlier
+    for name in names where name.hasPrefix("trials-") && "\(folder)/\(name)" != path {
+      if !isFresh || name.hasSuffix("-of-\(shard.count).jsonl") { all += Self.read("\(folder)/\(name)") }
     }
+    for row in all where row.identity == identity { rows[row.trial] = row }
+    let isOutdated = { [rows] (row: Row) in rows[row.trial] == nil && (row.failed ?? row.lesson?.kept) != nil }
+    outdated = all.filter(isOutdated).grouped(by: \.trial).map { $0.elements[0] }
+    lastNumber = all.compactMap { Int($0.trial) }.filter(shard.has).max() ?? 0
+    // This also drops a last line that is cut short.
+    let needed = earlier.filter { $0.identity == identity || isOutdated($0) || Int($0.trial) == lastNumber }
+    try OutputFile.write(needed.flatMap(Self.line), to: path)
   }
 
   /// Changes with the scenario and the programs, also if only their recovery has changed, which a run without faults does not show.
@@ -70,17 +86,31 @@ final class TrialLog {
   private static func read(_ path: String) -> [Row] {
     let lines = FileManager.default.contents(atPath: path)?.split(separator: UInt8(ascii: "\n")) ?? []
     let decoder = JSONDecoder()
-    return lines.compactMap { try? decoder.decode(Row.self, from: $0) }
+    return lines.compactMap { line in
+      guard let last = line.lastIndex(of: UInt8(ascii: ",")), line[last...] == ending(of: line[..<last]) else {
+        return nil
+      }
+      return try? decoder.decode(Row.self, from: line)
+    }
+  }
+
+  /// The last member of a row is a checksum, so that nothing in a row needs a check of its own.
+  private static func ending(of members: Data) -> Data {
+    var digest = Digest()
+    digest.fold(bytes: Array(members))
+    return Data(",\"sum\":\(digest.words.low >> 32)}".utf8)
   }
 
   private static func line(_ row: Row) throws -> Data {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    return try encoder.encode(row) + [UInt8(ascii: "\n")]
+    let members = try encoder.encode(row).dropLast()
+    return members + ending(of: members) + [UInt8(ascii: "\n")]
   }
 
   func append(_ row: Row) throws {
     rows[row.trial] = row
+    own.append(row)
     do {
       let file = try FileHandle(forWritingTo: URL(fileURLWithPath: path))
       try file.seekToEnd()
@@ -97,4 +127,9 @@ extension RunResult {
   var sentence: String {
     summary().sentence + (violations.isEmpty ? "" : losses.map { " (\($0))" } ?? "")
   }
+}
+
+extension Shard {
+  /// Runs are numbered from 1, as parts are.
+  func has(_ run: Int) -> Bool { run % count == number % count }
 }

@@ -37,6 +37,8 @@ package struct MachineChecker: ProgramChecker {
       point.at = .zero + (now - (readyAt ?? now))
       report.crashPoints.append(point)
     }
+    report.sightings += exchange(&host.observer.sightings, with: []).map { Sighting($0, on: process, at: now) }
+    if let probes = host.observer.probes { report.files = probes.files }
     if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
     report.startedFiles.formUnion(host.startedFiles)
     for (process, sentence) in host.approximations {

@@ -64,9 +64,18 @@ extension MachineHost {
   /// Takes the assertion that a line of output states. Returns false if it is about something else.
   @discardableResult
   func takeAssertion(in line: String) -> Bool {
+    takeGuidance(in: line)
     guard let assertion = ProgramAssertion(line) else { return false }
     statements.assertions.append(assertion)
+    if listsSightings, case .awaited(let property, holds: true) = assertion {
+      observer.sightings.append(.progress(property, score: 0))
+    }
     return true
+  }
+
+  func takeGuidance(in line: String) {
+    guard listsSightings, let (name, score) = ProgramAssertion.guidance(in: line) else { return }
+    observer.sightings.append(.progress(name, score: score))
   }
 
   /// Writes a remark of the host, which no verdict quotes as the output of a program.

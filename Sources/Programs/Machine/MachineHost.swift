@@ -32,6 +32,7 @@ final class MachineHost: @unchecked Sendable {
   // These have to be set before the first start.
   var logsCalls = false
   var capturesPackets = false
+  var listsSightings = false
   var observer = MachineObserver()
   var places = WatchedPlaces()
   var life = ClusterLife()
@@ -328,7 +329,7 @@ final class MachineHost: @unchecked Sendable {
 
   /// Takes a line from the library or the file for assertions.
   private func take(statement line: String) throws {
-    guard !ProgramAssertion.isBookkeeping(line) else { return }
+    guard !ProgramAssertion.isBookkeeping(line) else { return takeGuidance(in: line) }
     try log(line)
     (role as? ServerNode)?.read(line, on: self)
     guard !takeAssertion(in: line), Value(line: line) == nil else { return }

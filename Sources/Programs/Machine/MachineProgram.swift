@@ -45,13 +45,18 @@ extension Scenario {
     let listsPoints = telemetry.crashStates != nil
     let changesFiles = faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
     let needsModel = listsPoints || changesFiles || faults.contains { $0.place?.needsUnsynced == true }
+    let probes = telemetry.knownBehaviors.map(FunctionProbes.init)
     for host in hosts {
       host.logsCalls = telemetry.logsCalls
       host.places = places
       host.observer = MachineObserver(of: NodeID(UInt32(host.index)), places)
       host.observer.awaitsCluster = !host.life.isReady
       host.capturesPackets = telemetry.capturesPackets
-      if host.index < cluster.nodes.count { host.observer.crashStates = telemetry.crashStates }
+      host.listsSightings = probes != nil
+      if host.index < cluster.nodes.count {
+        host.observer.crashStates = telemetry.crashStates
+        host.observer.probes = probes
+      }
       if needsModel { host.fileSystem = FileSystem(fileSystem, identifiesStates: listsPoints) }
     }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)

@@ -154,6 +154,14 @@ void set_breakpoints(thread *, int descriptor, pointer start, uint64_t offset, s
 bool reaches_breakpoint(thread *);
 /// Executes the instruction at the thread's breakpoint.
 void leave_breakpoint(thread *);
+#define TRAP 0xCC
+void write_code(const thread *, pointer, unsigned char byte);
+
+// coverage.c
+/// Sets the observer's probes in the executable file, whose addresses are moved by `base`.
+void set_probes(thread *, int descriptor, pointer base);
+/// Handles SIGTRAP. Returns false if no probe has caused it.
+bool reaches_probe(thread *);
 
 // instructions.c
 /// Carries out an instruction that has raised this signal because it tells time, chance or identity. Returns false for any other.
@@ -174,6 +182,12 @@ size_t instruction_length(const unsigned char *code, size_t room);
 /// Binds the host and a thread that is about to run to the same processor.
 void share_processor(thread *);
 void release_processor(void);
+
+// traps.c
+/// Makes `rdtsc` and `cpuid` trap for the calling thread, until they are allowed again.
+void share_traps(void);
+void allow_rdtsc(void);
+void allow_cpuid(void);
 
 // watchdog.c
 /// Set by `vt_abandon_runs`.

@@ -206,6 +206,13 @@ struct thread {
   int processor;
 };
 
+/// The probes that were set in a process, and what is added to their addresses.
+typedef struct {
+  const vt_probe *all;
+  size_t count;
+  pointer base;
+} probe_table;
+
 struct process {
   vt_program *program;
   pid_t pid, shown_pid;
@@ -226,6 +233,7 @@ struct process {
   int nice, created_timers, exit_code;
   /// Those in its memory; see places.c.
   buffer breakpoints;
+  probe_table probes;
   /// The goroutine that is or was held, until it goes on; 0 if there is none.
   pointer goroutine;
   bool holds_goroutine;
@@ -247,7 +255,7 @@ struct vt_program {
     buffer pending;
   } streams[3];
   uint64_t random, shuffle, timestamps;
-  bool shuffles_threads;
+  bool shuffles_threads, is_covered;
   /// With random threads, one call in 2^this is delayed.
   int delay_bits;
   /// How often its threads may look at the clock or for input in vain before time passes.

@@ -22,6 +22,9 @@ final class Executable: Sendable {
   let bytes: FileBytes
   /// The rules for unwinding the stack.
   let frames: FileBytes.Section?
+  let isGo: Bool
+  /// It is made when it is first needed.
+  let probeTable = Mutex<FunctionProbes.Table?>(nil)
   private let segments: [Segment]
   /// By ascending address.
   private let functions: [Function]
@@ -35,6 +38,8 @@ final class Executable: Sendable {
     ]
     return known.withLock { known in
       if let file = known[identity] { return file }
+      // A program that `setup` builds is a new file in each run.
+      if known.count >= 256 { known.removeAll() }
       known[identity] = .some(FileBytes(elfAt: path).map(Executable.init))
       return known[identity] ?? nil
     }
@@ -51,7 +56,9 @@ final class Executable: Sendable {
     let separate = bytes.buildID.flatMap {
       FileBytes(elfAt: "/usr/lib/debug/.build-id/\($0.prefix(2))/\($0.dropFirst(2)).debug")
     }
-    let all = bytes.symbols + (separate?.symbols ?? []) + bytes.goFunctions
+    let goFunctions = bytes.goFunctions
+    isGo = !goFunctions.isEmpty
+    let all = bytes.symbols + (separate?.symbols ?? []) + goFunctions
     // Of several names for one address, the last is shown: the one that programs use has the fewest characters.
     functions = all.sorted {
       ($0.addresses.lowerBound, $1.name.utf8.count) < ($1.addresses.lowerBound, $0.name.utf8.count)
@@ -74,6 +81,19 @@ final class Executable: Sendable {
       if functions[middle].addresses.lowerBound <= address { low = middle + 1 } else { high = middle }
     }
     return low > 0 && functions[low - 1].addresses.contains(address) ? Self.short(functions[low - 1].name) : nil
+  }
+
+  /// The functions in `.text` at which a breakpoint can be set, each with one name, by ascending address.
+  var entries: [(name: String, address: UInt64, firstByte: UInt8)] {
+    guard let text = bytes.sections.first(where: { $0.name == ".text" }) else { return [] }
+    return functions.indices.compactMap { place in
+      let address = functions[place].addresses.lowerBound
+      let isAlias = place + 1 < functions.count && functions[place + 1].addresses.lowerBound == address
+      guard !isAlias, functions[place].addresses.upperBound - address > 1, address &- text.address < text.size
+      else { return nil }
+      let byte = UInt8(bytes[text.offset &+ address &- text.address, 1])
+      return byte == 0xCC ? nil : (functions[place].name, address, byte)
+    }
   }
 
   /// The first addresses of the functions with this name. The path of a Go package may be left out.

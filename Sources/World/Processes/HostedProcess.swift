@@ -54,6 +54,8 @@ package struct ProcessCommand: Hashable, Sendable {
   package var environment: [String: String]
   /// Whether the seed chooses which thread runs next, so that races between threads can be found.
   package var shufflesThreads: Bool
+  /// Whether it is the program under test, whose functions count for coverage.
+  package var isCovered = false
 
   package init(_ words: [String], environment: [String: String] = [:], shufflesThreads: Bool = false) {
     self.words = words

@@ -69,6 +69,8 @@ package final class MachineObserver {
   package var errors: [CallError] = []
   /// If crash points are listed: the number of partial states of each.
   package var crashStates: Int?
+  /// nil unless sightings are listed.
+  package var probes: FunctionProbes?
   /// Whether the cluster is not ready yet. No fault can begin then, so there are no crash points.
   package var awaitsCluster = false
   /// Gets each process that crashes, while its memory can still be read.
@@ -81,6 +83,7 @@ package final class MachineObserver {
   /// Lines for the log.
   package var notes: [String] = []
   package var crashPoints: [CrashPoint] = []
+  package var sightings: [Sighting.Event] = []
   /// A short write counts too. Linux makes one if the disk is full, so a program may stop at it.
   package var hasFailedCall = false
 
@@ -101,7 +104,13 @@ package final class MachineObserver {
         $2!.update(from: Array(found), count: found.count)
         return found.count
       },
-      take_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) })
+      take_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) },
+      find_probes: {
+        let probes = MachineObserver.at($0).probes?.probes(in: String(cString: $1!))
+        $2!.pointee = probes?.baseAddress
+        return probes?.count ?? 0
+      },
+      take_probe: { MachineObserver.at($0).take($1!.pointee) })
   }
 
   private static func at(_ context: UnsafeMutableRawPointer?) -> MachineObserver {
@@ -109,9 +118,15 @@ package final class MachineObserver {
   }
 
   var interest: vt_interest {
-    var interest = vt_interest(changes: disk?.followsChanges ?? false, actions: 0, functions: 0)
+    var interest = vt_interest(
+      changes: disk?.followsChanges ?? false, coverage: probes != nil, actions: 0, functions: 0)
+    // Breakpoints are set when a file is loaded, which is before the cluster is ready.
+    for function in places.open.indices where places.open[function] > 0 {
+      interest.functions |= 1 << UInt64(function)
+    }
     guard disk?.isBeingSetUp != true, !awaitsCluster else { return interest }
-    var calls = errors.flatMap(\.calls) + (crashStates == nil ? [] : FaultPlace.Call.changes + [.send])
+    var calls =
+      errors.flatMap(\.calls) + (crashStates == nil && probes == nil ? [] : FaultPlace.Call.changes + [.send])
     for watch in places.watches where watch.place.nodes.contains(node) {
       switch watch.place.event {
       case .before(let some), .after(let some): calls += some
@@ -120,9 +135,6 @@ package final class MachineObserver {
       }
     }
     for call in calls { interest.actions |= 1 << call.action.rawValue }
-    for function in places.open.indices where places.open[function] > 0 {
-      interest.functions |= 1 << UInt64(function)
-    }
     return interest
   }
 
@@ -132,11 +144,18 @@ package final class MachineObserver {
     inspectCrash?(process)
   }
 
+  private func take(_ probe: vt_probe) {
+    if let probes { sightings.append(.function(probes.name(of: probe))) }
+  }
+
   // MARK: Places
 
   private func halts(at place: vt_place) -> Bool {
     let call = place.call
     if let call, let crashStates { list(call, place, parts: crashStates) }
+    if let call, call != .read, probes != nil, place.is_after {
+      sightings.append(.call(call, path: String(cString: place.path)))
+    }
     let lines = output.lines(after: UnsafeRawBufferPointer(start: place.bytes, count: place.count))
     let before = news.count
     for (position, watch) in places.watches.enumerated()

@@ -18,7 +18,8 @@ package final class VirtualProcess: HostedProcess {
     program = try (command.words.map(texts.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer { lists in
       var settings = vt_command(
         arguments: lists.baseAddress, environment: lists.baseAddress! + command.words.count + 1, seed: seed,
-        shuffles_threads: command.shufflesThreads, has_no_input: !hasInput, merges_output: mergesOutput)
+        shuffles_threads: command.shufflesThreads, is_covered: command.isCovered, has_no_input: !hasInput,
+        merges_output: mergesOutput)
       if let program = vt_start(machine.machine, &settings) { return program }
       let reason = String(cString: strerror(errno))
       throw ProcessError(description: "cannot start '\(command.words[0])': \(reason)")

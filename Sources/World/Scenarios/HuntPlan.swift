@@ -11,7 +11,7 @@ package struct HuntPlan: Hashable, Sendable {
     case callError = "io_error"
 
     /// Whether a correct program may lose data by it, or stop.
-    var isDestructive: Bool { [.wipe, .damage, .callError].contains(self) }
+    package var isDestructive: Bool { [.wipe, .damage, .callError].contains(self) }
   }
 
   package var added: [Kind] = []

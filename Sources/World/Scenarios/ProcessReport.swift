@@ -30,6 +30,46 @@ package struct CrashPoint: Hashable, Sendable {
   }
 }
 
+/// Something that a real program has done, from which a search can learn.
+package struct Sighting: Hashable, Sendable {
+  package enum Event: Hashable, Sendable {
+    /// The path of a `send` is empty.
+    case call(FaultPlace.Call, path: String)
+    /// The first call in a process.
+    case function(String)
+    /// An assertion has held, or the program has said how close it is to one. A greater score is closer.
+    case progress(String, score: Double)
+  }
+
+  package let event: Event
+  package let process: Int
+  package let at: Instant
+
+  package init(_ event: Event, on process: Int, at: Instant) {
+    self.event = event
+    self.process = process
+    self.at = at
+  }
+}
+
+/// An executable file of a node, with the functions that count for coverage.
+package struct ProgramFile: Hashable, Sendable {
+  package let name: String
+  package let functions: [String]
+
+  package init(name: String, functions: [String]) {
+    self.name = name
+    self.functions = functions
+  }
+
+  /// The number by which a search knows a function.
+  package static func behavior(of function: String) -> UInt64 {
+    var digest = Digest()
+    digest.fold(bytes: Array(function.utf8))
+    return digest.words.low
+  }
+}
+
 /// What a checker has seen of real processes, besides their effects.
 package struct ProcessReport: Sendable {
   /// Why a repetition of the run may differ; nil if it cannot.
@@ -48,6 +88,9 @@ package struct ProcessReport: Sendable {
   package var watchingReads: [HistoryEvent] = []
   /// In their order; empty unless `TelemetryPlan.crashStates` asks for them.
   package var crashPoints: [CrashPoint] = []
+  /// Both are empty unless `TelemetryPlan.knownBehaviors` asks for them.
+  package var sightings: [Sighting] = []
+  package var files: [ProgramFile] = []
   /// The assertions of the programs that have to be reached, each with how often it has held.
   package var properties: [MarkCount] = []
   package var exported = ExportedTelemetry()

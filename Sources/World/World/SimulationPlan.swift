@@ -120,6 +120,8 @@ package struct ProgramInterface: Sendable {
   package var logsCalls = false
   /// If the crash points of real programs are listed: the number of partial states that each one gets.
   package var crashStates: Int?
+  /// If what real programs do is listed for a search: the behaviors that it knows. Such functions are left out.
+  package var knownBehaviors: Set<UInt64>?
   /// Whether the packets between real programs are kept.
   package var capturesPackets = false
 

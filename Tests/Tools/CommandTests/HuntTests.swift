@@ -69,6 +69,29 @@ struct HuntTests {
     }
   }
 
+  @Test("An old failure keeps a hunt from passing until it was repeated, unless its faults are no longer allowed")
+  func oldFailure() throws {
+    try Tool.within { folder in
+      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--no-report", in: folder)
+      let early = try hunt(Self.lazy, "--runs", "0", "--set", "description=other", in: folder)
+      #expect(early.status == 2 && early.output.contains("not been repeated yet"), "\(early.text)")
+      let narrow = try hunt(Self.lazy, "--runs", "5", "--set", "hunt={without: [crash, power]}", in: folder)
+      #expect(narrow.status == 0, "\(narrow.text)")
+    }
+  }
+
+  @Test("A damaged row is left out")
+  func damaged() throws {
+    try Tool.within { folder in
+      _ = try hunt([Tool.leaderCrash], "--runs", "3", "--out", "h", in: folder)
+      let file = "\(folder)/h/trials-1-of-1.jsonl"
+      let text = try String(contentsOfFile: file, encoding: .utf8).replacing(
+        #""point":0"#, with: #""point":7"#, maxReplacements: 1)
+      try text.write(toFile: file, atomically: true, encoding: .utf8)
+      #expect(try hunt([Tool.leaderCrash], "--runs", "5", "--out", "h", in: folder).text.contains("7 passed"))
+    }
+  }
+
   @Test("A scenario can leave out the faults that its program does not survive")
   func narrowed() throws {
     try Tool.within { folder in

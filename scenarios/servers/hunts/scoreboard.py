@@ -1,65 +1,231 @@
 #!/usr/bin/env python3
-"""scoreboard.py FAULTLINE [BUG...]: prints the table of results/bugs.md, or the rows of some bugs.
+"""Makes the tables of results/bugs.md.
 
-Each bug gets five hunts on one core, which end at their first failure or after a minute. Its control gets one. The exit code is 1 if
-a control fails, or if a hunt fails in another way than the bug does.
+`scenarios` runs the short scenario of each bug, which must fail, and its control, which must not. `hunts` measures the CPU time
+after which blind hunts have met each bug. Both take the names of systems, and otherwise use all.
 """
 
+import argparse
 import concurrent.futures
+import json
+import math
+import os
 import pathlib
 import re
+import signal
 import statistics
 import subprocess
 import sys
-import tempfile
+import time
+from typing import NamedTuple
 
-FAULTLINE, FOLDER = sys.argv[1], pathlib.Path(__file__).parents[1]
-HUNTS, SECONDS = 5, 60
-OPTIONS = "cluster.server.client.options"
-# The name, the report, the scenario with its settings, a pattern for the failure, and the settings of the control.
-BUGS = [
-    ("redis-sentinel", "https://aphyr.com/posts/283-jepsen-redis", ["redis-steady"], "linearizable", None),
-    ("nats-7564", "https://github.com/nats-io/nats-server/issues/7564", ["nats-steady"], "linearizable", None),
-    ("zookeeper-empty-snapshot", "https://github.com/dsrhaslab/lazyfs", ["workloads/zookeeper", "disks.filesystem=posix"], "lost|process-runs", None),
-    ("etcd-18089", "https://github.com/etcd-io/etcd/issues/18089", ["workloads/etcd-watch"], "no-event-is-missed", None),
-    ("etcd-11456", "https://github.com/etcd-io/etcd/issues/11456", ["workloads/etcd-lock"], "one-holder", ["workload.type=fenced-lock"]),
-    ("postgres-12", "https://jepsen.io/analyses/postgresql-12.3", ["workloads/postgres-12", "hunt.without=[power]"], "G2-item",
-     ["cluster.server.environment.PATH=/usr/lib/postgresql/15/bin:/usr/bin:/bin"]),
-    ("mariadb-lost-update", "https://jepsen.io/analyses/mysql-8.0.34",
-     ["workloads/mariadb", f"{OPTIONS}.isolation=repeatable read", "expect=[{without: lost-update}]"], "lost-update", [f"{OPTIONS}.isolation=serializable"]),
+FOLDER = pathlib.Path(__file__).parents[1]
+SERVER = "cluster.server"
+ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redis/redis"
+NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
+JEPSEN = "https://jepsen.io/analyses"
+CONTROL_SEEDS = 3
+MODES = ["guided", "independent"]
+
+
+def version(folder):
+    return f"{SERVER}.environment.PATH={folder}/bin:/usr/bin:/bin"
+
+
+class Bug(NamedTuple):
+    name: str
+    report: str
+    # A pattern for the failure, and the points of the sweep at which it counts, from 0. No workload of the blind scenario can show
+    # a bug without points.
+    failure: str
+    points: list = range(100)
+    # What the control is, and its settings.
+    control: tuple = ()
+
+
+class System(NamedTuple):
+    name: str
+    # The blind scenario with its settings.
+    hunt: tuple
+    bugs: list
+
+
+SNAPSHOTS = "`innodb_snapshot_isolation`", f"{SERVER}.environment.CHECK=ON"
+DEBIAN = "Debian's version", f"{SERVER}.environment.PATH=/usr/bin:/bin"
+FENCED = "`fenced-lock`", "workload.type=fenced-lock"
+EXT4 = "ext4", "disks.filesystem=ext4"
+SINGLE = range(2, 6)
+SYSTEMS = [
+    System("etcd", ("hunts/etcd",), [
+        Bug("etcd-18089", f"{ETCD}/18089", r"left the deletion .* at revision (\d+) out of a watch from revision \1"),
+        Bug("etcd-11456", f"{ETCD}/11456", "one-holder", control=FENCED),
+        Bug("etcd-2877", f"{ETCD}/2877", "missed recovers: no operation succeeded", SINGLE),
+        Bug("etcd-16596", f"{ETCD}/16596", "process-runs.*(invalid database|bus error|SIGBUS|too small|panic)"),
+        Bug("etcd-17780", f"{ETCD}/17780", "one-event-for-each-revision"),
+        Bug("etcd-15247", f"{ETCD}/15247", "read k and got nothing", []),
+        Bug("etcd-20418", f"{ETCD}/20418", "missed linearizable", [0], ("3.4.16", version("/opt/etcd-3.4.16"))),
+    ]),
+    System("etcd-3.4.3", ("hunts/etcd", version("/opt/etcd-3.4.3")), [
+        Bug("etcd-14370", f"{ETCD}/14370", "missed linearizable|no-element-is-lost", SINGLE, DEBIAN),
+        Bug("etcd-11651", f"{ETCD}/11651", "missed linearizable", [], DEBIAN),
+    ]),
+    System("redis-7.0.0", ("hunts/redis", version("/opt/redis-7.0.0")), [
+        Bug("redis-10737", f"{REDIS}/pull/10737", "rename of appendonlydir|Unable to obtain the AOF", control=DEBIAN),
+    ]),
+    System("redis", ("hunts/redis",), [
+        Bug("redis-10924", f"{REDIS}/pull/10924", "WRONGPASS", control=("7.2.11", version("/opt/redis-7.2.11"))),
+        Bug("redis-14058", f"{REDIS}/pull/14058", "Bad file format", [1], EXT4),
+        Bug("redis-3730", f"{REDIS}/issues/3730", "missed linearizable", [2]),
+        Bug("redis-lock", "https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html", "one-holder", control=FENCED),
+    ]),
+    System("redis-sentinel", ("redis-steady",), [
+        Bug("redis-sentinel", "https://aphyr.com/posts/283-jepsen-redis", "missed linearizable"),
+    ]),
+    System("nats", ("hunts/nats",), [
+        Bug("nats-7564", f"{NATS}/7564", "missed linearizable.*loss of power", [0]),
+        Bug("nats-7567", f"{NATS}/7567", "missed linearizable.*loss of power", [1]),
+        Bug("nats-7549", f"{NATS}/7549", "missed linearizable", [2], ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]")),
+    ]),
+    System("zookeeper", ("hunts/zookeeper",), [
+        Bug("zookeeper-2332", f"{ZOOKEEPER}-2332", "EOFException"),
+        Bug("zookeeper-2003", f"{ZOOKEEPER}-2003", "no-element-is-lost", [2], EXT4),
+        Bug("zookeeper-snapshot", "https://github.com/dsrhaslab/lazyfs", "No snapshot found", control=EXT4),
+    ]),
+    System("postgres-12.3", ("hunts/postgres", version("/opt/postgresql-12.3")), [
+        Bug("postgres-g2-item", f"{JEPSEN}/postgresql-12.3", "G2-item", control=("15", version("/usr/lib/postgresql/15"))),
+    ]),
+    System("postgres-10.6", ("hunts/postgres", version("/opt/postgresql-10.6"), f"{SERVER}.environment.SEGMENTS=''"), [
+        Bug("postgres-fsync", "https://wiki.postgresql.org/wiki/Fsync_Errors", "missed linearizable", [1],
+            ("15", version("/usr/lib/postgresql/15"))),
+    ]),
+    System("mariadb", ("hunts/mariadb",), [
+        Bug("mariadb-lost-update", f"{JEPSEN}/mysql-8.0.34", "lost-update: ", control=SNAPSHOTS),
+        Bug("mariadb-repeated-read", f"{JEPSEN}/mysql-8.0.34", "internal: ", control=SNAPSHOTS),
+    ]),
+    System("galera", ("hunts/galera",), [
+        Bug("galera-stale-read", "https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2", "missed linearizable",
+            control=("`wsrep_sync_wait`", f"{SERVER}.environment.WAIT=1")),
+    ]),
+    System("mongodb", ("hunts/mongodb",), [
+        Bug("mongodb-rollback", f"{JEPSEN}/mongodb-4.2.6", "no-element-is-lost", [0],
+            ("`majority`", f"{SERVER}.client.options.write_concern=majority")),
+    ]),
+    System("sqlite", ("hunts/sqlite",), [
+        Bug("sqlite-journal", "https://sqlite.org/pragma.html#pragma_synchronous", "missed linearizable.*removal of kv.db-journal",
+            control=("`extra`", f"{SERVER}.environment.PRAGMAS=pragma synchronous = extra")),
+    ]),
 ]
 
 
-def hunt(seed, scenario, *settings):
-    """Returns the CPU seconds until the first failure, or None, and the output."""
-    with tempfile.TemporaryDirectory() as out:
-        options = f"--seed {seed} --for {SECONDS}s --jobs 1 --fail-fast --shrink 1ms --out {out}".split()
-        words = [FAULTLINE, "hunt", FOLDER / f"{scenario}.yaml", *options, *(f"--set={each}" for each in settings)]
-        done = subprocess.run(words, capture_output=True, text=True)
+def command(verb, scenario, *settings):
+    return [arguments.faultline, verb, FOLDER / f"{scenario}.yaml", *(f"--set={each}" for each in settings)]
+
+
+def run(bug, *settings):
+    """Returns the exit code and the output as one line."""
+    done = subprocess.run(command("run", f"bugs/{bug.name}", *settings) + ["--artifacts=none"], capture_output=True, text=True)
     assert done.returncode in (0, 1, 2), done.stderr
-    found = re.search(r"After (?:(\d+)\smin\s)?([\d.]+)\s(m?s) of CPU", done.stderr)
-    return found and 60 * int(found[1] or 0) + float(found[2]) / (1000 if found[3] == "ms" else 1), done.stdout
+    return done.returncode, " ".join(done.stdout.split())
 
 
-def row(name, report, scenario, pattern, control):
-    hunts = [hunt(seed, *scenario) for seed in range(1, HUNTS + 1)]
-    is_right = all(re.search(f"✗.*({pattern})", text) for seconds, text in hunts if seconds)
-    median = statistics.median(seconds or float("inf") for seconds, _ in hunts)
-    time = f"{median:.1f} s" if median < float("inf") else f"more than {SECONDS} s"
-    remark = "none"
-    if control:
-        seconds, text = hunt(1, *scenario, *control)
-        is_right &= seconds is None
-        runs = re.search(r", ([\d,]+)\srun", text)[1]
-        remark = f"`{control[0].split('=')[-1]}`: " + ("FAILS" if seconds else f"nothing in {runs} runs")
-    found = sum(seconds is not None for seconds, _ in hunts)
-    return f"| [{name}]({report}) | `{scenario[0]}` | {found} of {HUNTS} | {time} | {remark} |" + ("" if is_right else " WRONG")
+def scenario_row(bug):
+    code, text = run(bug)
+    is_right, remark = code == 1 and re.search(bug.failure, text), "none"
+    if bug.control:
+        name, *settings = bug.control
+        codes = [run(bug, *settings)[0]] + [run(bug, *settings, f"seed={100 + each}")[0] for each in range(1, CONTROL_SEEDS)]
+        is_right = is_right and 0 in codes and 1 not in codes
+        remark = f"{name}: {codes.count(0)} of {CONTROL_SEEDS} pass"
+    return f"| [{bug.name}]({bug.report}) | {remark} |" + ("" if is_right else " WRONG")
 
 
-print("| bug | scenario | hunts that found it | median CPU time | control |\n|---|---|---|---|---|")
-with concurrent.futures.ThreadPoolExecutor(2) as pool:
-    rows = []
-    for line in pool.map(lambda bug: row(*bug), [bug for bug in BUGS if bug[0] in sys.argv[2:] or not sys.argv[2:]]):
-        print(line, flush=True)
-        rows.append(line)
-sys.exit(any(line.endswith("WRONG") for line in rows))
+def processor_seconds(process):
+    """Those of the hunt, and of the programs of its finished runs."""
+    fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
+def hunt(system, mode, seed):
+    """Returns the CPU seconds of a hunt and its failures. It ends when it has met all bugs, and goes on where an earlier one has ended."""
+    out = arguments.out / f"{system.name}-{mode}-{seed}"
+    out.mkdir(parents=True, exist_ok=True)
+    times, log = out / "times.json", out / "trials-1-of-1.jsonl"
+    state = json.loads(times.read_text()) if times.exists() else {"seconds": 0, "runs": 0, "failures": []}
+
+    def is_over():
+        return state["seconds"] >= arguments.seconds or all(first(bug, state) < math.inf for bug in system.bugs if bug.points)
+
+    if is_over():
+        return state
+    options = f"--seed {seed} --for 24h --jobs 1 --no-report --out {out}".split() + ["--independent"] * (mode == "independent")
+    before, size = state["seconds"], 0
+    with subprocess.Popen(command("hunt", *system.hunt) + options, stderr=subprocess.DEVNULL) as process:
+        while not is_over():
+            time.sleep(0.1)
+            assert process.poll() is None, f"the hunt in {system.name} has ended with {process.returncode}"
+            state["seconds"] = before + processor_seconds(process)
+            if not log.exists() or log.stat().st_size == size:
+                continue
+            text = log.read_bytes()
+            size = len(text)
+            for row in map(json.loads, text.split(b"\n")[state["runs"]:-1]):
+                state["runs"] += 1
+                if row["verdict"] == "violation":
+                    state["failures"].append([state["seconds"], row["lesson"]["point"], row["sentence"]])
+        process.send_signal(signal.SIGINT)
+    times.write_text(json.dumps(state))
+    return state
+
+
+def first(bug, state):
+    """The CPU seconds after which a hunt has first met the bug."""
+    matches = (seconds for seconds, point, text in state["failures"] if point in bug.points and re.search(bug.failure, text))
+    return next(matches, math.inf)
+
+
+def median(bug, hunts):
+    """Returns the median, for which a hunt without success counts with its length, and the words for the table."""
+    found = [first(bug, each) for each in hunts]
+    least = statistics.median(min(seconds, each["seconds"]) for seconds, each in zip(found, hunts))
+    sign = "" if least == statistics.median(found) else "> "
+    return least, f"{sign}{least:.0f} s ({sum(seconds < math.inf for seconds in found)} of {len(hunts)})"
+
+
+def print_hunts(pool, systems):
+    seeds = range(1, arguments.hunts + 1)
+    jobs = {(each.name, mode): [pool.submit(hunt, each, mode, seed) for seed in seeds] for each in systems for mode in arguments.modes}
+    gains = []
+    for system in systems:
+        hunts = [[job.result() for job in jobs[system.name, mode]] for mode in arguments.modes]
+        for bug in filter(lambda bug: bug.points, system.bugs):
+            seconds, words = zip(*(median(bug, each) for each in hunts))
+            print(f"| {bug.name} | {' | '.join(words)} |", flush=True)
+            if len(seconds) == 2 and not all(each.startswith(">") for each in words):
+                gains.append(seconds[1] / seconds[0])
+    if gains:
+        print(f"\nFor {len(gains)} bugs, guided hunts are {statistics.geometric_mean(gains):.2f} times as fast.")
+
+
+def print_scenarios(pool, systems):
+    is_wrong = False
+    for row in pool.map(scenario_row, [bug for system in systems for bug in system.bugs]):
+        print(row, flush=True)
+        is_wrong |= row.endswith("WRONG")
+    sys.exit(is_wrong)
+
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("faultline")
+parser.add_argument("table", choices=["scenarios", "hunts"])
+parser.add_argument("systems", nargs="*", metavar="system", help=", ".join(system.name for system in SYSTEMS))
+parser.add_argument("--seconds", type=float, default=3600, help="the most CPU time of a hunt")
+parser.add_argument("--hunts", type=int, default=5, help="the number of hunts in each system and mode")
+parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
+parser.add_argument("--out", type=pathlib.Path, default="results/hunts/scoreboard", help="remove it after a change of the program")
+parser.add_argument("--jobs", type=int, default=os.cpu_count())
+arguments = parser.parse_args()
+chosen = [system for system in SYSTEMS if system.name in arguments.systems or not arguments.systems]
+if len(chosen) < len(set(arguments.systems)):
+    parser.error("a system has one of the names that --help lists")
+with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as workers:
+    (print_hunts if arguments.table == "hunts" else print_scenarios)(workers, chosen)

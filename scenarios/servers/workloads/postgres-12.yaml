@@ -2,7 +2,7 @@
 faultline: 1
 name: postgres-12
 description: Serializable transactions of PostgreSQL 12.3 miss each other's inserts (jepsen.io/analyses/postgresql-12.3).
-seed: 2
+seed: 3
 duration: 11s
 cluster:
   nodes: 1

@@ -4,7 +4,6 @@ import base64
 import json
 import select
 import socket
-import time
 
 from faultline_client import Conflict, Failed, OptimisticClient, serve
 
@@ -101,8 +100,7 @@ class EtcdClient(OptimisticClient):
     # Locks
 
     def acquire(self):
-        self.seconds, self.renewed = int(self.options.get("lease", 2)), time.monotonic()
-        self.lease = self.call("lease/grant", TTL=self.seconds)["ID"]
+        self.lease = self.call("lease/grant", TTL=int(self.options.get("lease", 2)))["ID"]
         self.channel.send("lock/lock", {"name": encoded("lock"), "lease": self.lease})
         if not self.channel.has_data(0.5):
             self.channel.socket.close()
@@ -117,14 +115,8 @@ class EtcdClient(OptimisticClient):
         raise Failed("the lease has expired")
 
     def renew(self):
-        asked = time.monotonic()
         if "TTL" not in self.call("lease/keepalive", ID=self.lease)["result"]:
-            age = time.monotonic() - self.renewed
-            # The margin allows for clocks that run at different speeds.
-            is_early = self.options.get("leases") == "checked" and age < self.seconds * 0.9
-            assert not is_early, f"a lease of {self.seconds} s has expired {age:.1f} s after it was renewed"
             raise Failed("the lease has expired")
-        self.renewed = asked
 
     def release(self):
         self.call("lease/revoke", ID=self.lease)

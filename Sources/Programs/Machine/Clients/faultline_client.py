@@ -5,8 +5,10 @@ on these, and a subclass can replace each of them.
 """
 
 import contextlib
+import encodings.idna  # Each worker would otherwise load it for its first connection.
 import json
 import os
+import signal
 import sys
 import zlib
 
@@ -231,6 +233,21 @@ def describe(error):
     return text if isinstance(error, Failed) else f"{type(error).__name__}: {text}"
 
 
+def fork_worker():
+    """Returns in a child, with whether it is the first one. If the alarm kills it, its operation has timed out, and another one follows.
+
+    Faultline would kill the whole client instead. A fork is much faster than a start of Python with its libraries.
+    """
+    is_first = True
+    while child := os.fork():
+        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        if code != -signal.SIGALRM:
+            sys.exit(code)
+        print(json.dumps({"type": "info", "error": "timeout"}), flush=True)
+        is_first = False
+    return is_first
+
+
 def serve(kind):
     """Answers the operations on standard input with clients of this class."""
     options = json.loads(os.environ["FAULTLINE_OPTIONS"])
@@ -246,10 +263,15 @@ def serve(kind):
                 raise Failed(describe(error)) from error
         return clients[server]
 
-    with contextlib.suppress(Failed):
-        client_of(os.environ["FAULTLINE_SERVER"])
+    # Only the ready clients get this variable. Others may have threads, which a fork would lose.
+    timeout = int(os.environ.get("FAULTLINE_TIMEOUT_NS", 0)) / 1e9
+    if not timeout or fork_worker():
+        with contextlib.suppress(Failed):
+            client_of(os.environ["FAULTLINE_SERVER"])
     for line in sys.stdin:
         operation = json.loads(line)
+        if timeout:
+            signal.setitimer(signal.ITIMER_REAL, timeout * 0.999)
         try:
             outcome = {"type": "ok", "value": client_of(operation["server"]).perform(**operation)}
         except AssertionError as error:
@@ -266,6 +288,8 @@ def serve(kind):
                 del clients[operation["server"]]
                 with contextlib.suppress(Exception):
                     client.close()
+        if timeout:
+            signal.setitimer(signal.ITIMER_REAL, 0)
         print(json.dumps(outcome), flush=True)
 
 

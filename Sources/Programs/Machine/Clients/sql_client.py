@@ -52,8 +52,6 @@ class PostgresClient(SQLClient):
     UPSERT = "insert into faultline values (%s, %s) on conflict (k) do update set v = "
 
     def connect(self):
-        import psycopg2
-
         option = self.options.get
         connection = psycopg2.connect(
             host=self.server, port=self.port(5432), user=option("user"), password=option("password"), dbname=option("database", "postgres")
@@ -82,8 +80,6 @@ class MySQLClient(SQLClient):
     UPSERT = "insert into faultline values (%s, %s) on duplicate key update v = "
 
     def connect(self):
-        import pymysql
-
         option = self.options.get
         connection = pymysql.connect(
             host=self.server, port=self.port(3306), user=option("user", "root"), password=option("password", ""), autocommit=True,
@@ -104,4 +100,11 @@ class MySQLClient(SQLClient):
         return error.args[:1] in [(1047,), (1290,)]
 
 
-serve(PostgresClient if sys.argv[1] == "postgres" else MySQLClient)
+if sys.argv[1] == "postgres":
+    import psycopg2
+
+    serve(PostgresClient)
+else:
+    import pymysql
+
+    serve(MySQLClient)

@@ -25,6 +25,19 @@ enum ProgramAssertion {
       || start.contains(#""antithesis_guidance""#)
   }
 
+  /// The SDKs send a message with the operands of each comparison, or with the parts of a compound condition.
+  ///
+  /// - Returns: a score that grows as the program comes closer to what is sought; nil if the line is no such message.
+  static func guidance(in line: String) -> (name: String, score: Double)? {
+    guard line.utf8.starts(with: #"{"antithesis_guidance""#.utf8),
+      let body = Value(line: line)?["antithesis_guidance"],
+      let name = (body["id"] ?? body["message"])?.text, let data = body["guidance_data"]?.map
+    else { return nil }
+    let operands = [data["left"], data["right"]].compactMap { $0.flatMap { Double($0.json) } }
+    let score = operands.count == 2 ? operands[0] - operands[1] : Double(data.values.count { $0 == .truth(true) })
+    return score.isFinite ? (name, body["maximize"] == .truth(false) ? -score : score) : nil
+  }
+
   /// nil if the line is about something else. Text before the object is ignored, such as that of a logger or of another stream.
   init?(_ whole: String) {
     // Servers write many lines.

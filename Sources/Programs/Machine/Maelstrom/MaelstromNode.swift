@@ -78,7 +78,9 @@ final class MaelstromNode: HostRole {
   // MARK: Requests of the simulator
 
   private func start(on host: MachineHost) throws {
-    process = try host.launch(program.wholeCommand, number: 0, hasInput: true, mergesOutput: false)
+    var command = program.wholeCommand
+    command.isCovered = true
+    process = try host.launch(command, number: 0, hasInput: true, mergesOutput: false)
     let nodes = plan.names.prefix(plan.nodes).map(Value.text)
     ask("init", number: 1, ["node_id": .text(host.name), "node_ids": .list(nodes)], on: host)
   }

@@ -89,6 +89,7 @@ final class LineClient: HostRole {
     if let ready = settings.client.ready {
       if starts == 0 { try host.disk?.create("client.py", ready.source) }
       command = ready.command
+      program.environment["FAULTLINE_TIMEOUT_NS"] = "\(plan.timeout.count)"
     }
     process = try program.launch(command, number: starts, hasInput: true, mergesOutput: false, on: host)
     starts += 1

@@ -36,7 +36,7 @@ enum ReadyClient: String, CaseIterable, Sendable {
   /// The names of its options.
   var options: [String] {
     switch self {
-    case .etcd: ["port", "lease", "leases", "reads", "user", "password"]
+    case .etcd: ["port", "lease", "reads", "user", "password"]
     case .http: ["port", "path"]
     case .mariadb, .mysql, .postgres: ["port", "user", "password", "database", "isolation", "rollback_every"]
     case .mongodb: ["port", "read_concern", "write_concern"]
@@ -58,7 +58,6 @@ enum ReadyClient: String, CaseIterable, Sendable {
         throw field.mismatch(expected: expected)
       }
     case "reads": _ = try field.word(of: ["local", "linearizable"])
-    case "leases": _ = try field.word(of: ["checked", "unchecked"])
     case "read_concern": _ = try field.word(of: ["local", "available", "majority", "linearizable", "snapshot"])
     case "isolation":
       let levels = ["read uncommitted", "read committed", "repeatable read", "serializable"]
@@ -82,5 +81,8 @@ enum ReadyClient: String, CaseIterable, Sendable {
     }
   }
 
-  var command: ServerCommand { .list(["python3", "client.py", rawValue]) }
+  /// Python starts faster if it does not look for libraries.
+  var command: ServerCommand {
+    .list(["python3"] + ([.etcd, .http, .nats].contains(self) ? ["-S"] : []) + ["client.py", rawValue])
+  }
 }

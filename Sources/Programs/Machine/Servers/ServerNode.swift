@@ -179,7 +179,9 @@ final class ServerNode: HostRole {
     host.jobs += 1
     processes = try settings.commands.enumerated().map { place, each in
       let number = first + (place == 0 ? 0 : UInt64(place) + 1)
-      return (each.name, try settings.launch(each.command, number: number, mergesOutput: true, on: host))
+      var command = settings.expand(each.command, on: host)
+      command.isCovered = true
+      return (each.name, try host.launch(command, number: number, hasInput: false, mergesOutput: true))
     }
     awaitedPort = settings.readiness?.port
     awaitedLine = settings.readiness?.line.flatMap(host.pattern)

@@ -157,6 +157,13 @@ typedef struct {
   int function;
 } vt_function;
 
+/// The first byte of a function whose first call is reported. The two numbers are the caller's.
+typedef struct {
+  uint64_t address;
+  int file, function;
+  unsigned char original;
+} vt_probe;
+
 /// A thread that stands still.
 typedef struct {
   /// The real numbers of its process and of itself, and those that programs see.
@@ -185,11 +192,14 @@ typedef struct {
   size_t (*find_functions)(void *context, const char *path, vt_function *room, size_t count);
   /// A signal such as SIGSEGV ends the process of this thread. Its memory can still be read.
   void (*take_crash)(void *context, const vt_thread *, int signal);
+  /// Returns the number of probes for an executable file. They are sorted by address, and must last as long as the machine.
+  size_t (*find_probes)(void *context, const char *path, const vt_probe **);
+  void (*take_probe)(void *context, const vt_probe *);
 } vt_observer;
 
 /// What the observer is told besides syncs. It changes nothing for the programs, unless the observer halts or fails them.
 typedef struct {
-  bool changes;
+  bool changes, coverage;
   /// One bit for each `vt_action`, and one for each function.
   unsigned actions;
   uint64_t functions;
@@ -311,6 +321,8 @@ typedef struct {
   uint64_t seed;
   /// Whether the seed chooses the next thread, and delays threads at system calls. Otherwise the one that has waited longest runs.
   bool shuffles_threads;
+  /// Whether its executable files can get probes.
+  bool is_covered;
   /// Whether standard input is empty, and whether standard error goes to standard output.
   bool has_no_input, merges_output;
 } vt_command;

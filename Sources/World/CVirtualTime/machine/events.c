@@ -140,6 +140,7 @@ static bool handle_signal(thread *self, int signal) {
     return !is_computing || handle_computation(self);
   }
   if (signal == SIGTRAP && reaches_breakpoint(self)) return self->waits == READY;
+  if (signal == SIGTRAP && reaches_probe(self)) return true;
   if (emulate_instruction(self, signal, &reads_time)) return reads_time ? !is_too_busy(self) : goes_on_silently(self);
   if (signal == SIGSYS && refuses_old_call(self)) return !is_too_busy(self);
   if (signal == SIGCHLD) {

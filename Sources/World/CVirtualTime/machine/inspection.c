@@ -24,6 +24,7 @@ size_t vt_list_threads(const vt_machine *machine, vt_thread *room, size_t count)
 void report_crash(const thread *self, int signal) {
   bool is_defect = signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGILL || signal == SIGFPE;
   vt_thread crashed = describe_thread(self);
+  allow_rdtsc();
   if (is_defect) self->machine->observer.take_crash(self->machine->observer.context, &crashed, signal);
 }
 

@@ -193,6 +193,7 @@ void patch_executable(thread *self, pointer entry) {
   if (file < 0 || fstat(file, &status)) return;
   const scanned_file *found = find_and_name_sites(self, file, &status);
   set_breakpoints(self, file, entry - found->entry, 0, 0);
+  set_probes(self, file, entry - found->entry);
   for (size_t place = 0; place < ELEMENT_COUNT(site, found->sites); place++) {
     pointer address = ELEMENTS(site, found->sites)[place].address + entry - found->entry;
     if (!patch_memory(self, address, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) vt_fail("replacing rdrand");
@@ -204,7 +205,9 @@ void patch_executable(thread *self, pointer entry) {
 /// The answer of `cpuid` without random numbers from the processor, and without its number.
 static void describe_processor(struct user_regs_struct *registers) {
   unsigned leaf = (unsigned)registers->rax, part = (unsigned)registers->rcx, a, b, c, d;
+  allow_cpuid();
   __cpuid_count(leaf, part, a, b, c, d);
+  share_traps();
   if (leaf == 1) {
     c &= ~(1u << 30);  // rdrand
     b &= 0xFFFFFF;     // the processor's number

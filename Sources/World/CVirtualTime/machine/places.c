@@ -6,8 +6,6 @@
 #include "../host.h"
 #if IS_SUPPORTED
 
-#define TRAP 0xCC
-
 void vt_observe(vt_machine *machine, vt_interest interest) { machine->interest = interest; }
 
 static bool is_observed(const vt_machine *machine, vt_action action) { return machine->interest.actions >> action & 1; }
@@ -92,7 +90,7 @@ static breakpoint *find_breakpoint(const process *process, pointer address) {
   return NULL;
 }
 
-static void write_code(const thread *self, pointer address, unsigned char byte) {
+void write_code(const thread *self, pointer address, unsigned char byte) {
   if (!patch_memory(self, address, &byte, 1) && errno != ESRCH) vt_fail("setting a breakpoint");
 }
 

@@ -159,6 +159,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
       end_program(machine, next->process->program, VT_TOO_MUCH_MEMORY, 0);
     } else if (next) {
       turns++;
+      share_traps();
       run_thread(prefer_first_thread(next));
     } else if (
       !fire_timer(machine) && !deliver_signal(machine) && !end_due_wait(machine) && !wake_first(machine, waits_for_ready_file)
@@ -167,6 +168,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
       break;
     }
   }
+  allow_rdtsc();
   close_sockets(machine);
   note_wall_readings(machine);
   machine->state.next = turns < MOST_TURNS ? next_moment(machine) : monotonic + SECOND / 100000;

@@ -277,6 +277,7 @@ void vt_destroy(vt_machine *machine) {
     reap(machine->init);
   }
   release_processor();
+  allow_cpuid();
   stop_watching(machine);
   remove_timers(machine, NULL, false);
   for (size_t number = 0; number < ELEMENT_COUNT(void *, machine->sockets); number++) {
@@ -355,6 +356,7 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   vt_program *program = allocate(sizeof *program);
   *program = (vt_program){
     .random = command->seed, .shuffle = command->seed, .shuffles_threads = command->shuffles_threads,
+    .is_covered = command->is_covered,
     // Races of different kinds show with many delays and with few.
     .delay_bits = 3 + (int)(command->seed % 3) * 2, .most_looks = MOST_LOOKS, .next = machine->programs,
   };

@@ -78,6 +78,7 @@ void prepare_image(thread *self) {
   trace(PTRACE_GETREGS, self->tid, 0, &self->registers);
   note_started_files(self);
   process->breakpoints.count = process->goroutine = 0;
+  process->probes = (probe_table){0};
   pointer vdso = read_auxiliary_vector(self);
 
   // The program has no instruction for system calls at a known place, so it gets one for a moment.

@@ -12,6 +12,7 @@ process *add_process(vt_machine *machine, vt_program *program, pid_t pid, const 
   if (new->pidfd < 0) vt_fail("pidfd_open");
   memcpy(new->limits, creator ? creator->limits : initial_limits, sizeof new->limits);
   if (creator) append(&new->breakpoints, creator->breakpoints.bytes, creator->breakpoints.count);
+  if (creator) new->probes = creator->probes;
   return machine->processes = new;
 }
 

@@ -21,6 +21,15 @@ struct Draws {
   mutating func happens(onceIn count: Int) -> Bool { below(count) == 0 }
   mutating func one<Element>(of elements: [Element]) -> Element { elements[below(elements.count)] }
 
+  mutating func index(weighted weights: [Double]) -> Int {
+    var left = weights.reduce(0, +) * Double(word() >> 11) / Double(1 << 53)
+    for (index, weight) in weights.enumerated() {
+      if left < weight { return index }
+      left -= weight
+    }
+    return weights.count - 1
+  }
+
   /// Each doubling of the range is as likely as the others.
   mutating func logarithmic(_ range: ClosedRange<Int>) -> Int {
     let doublings = Int.bitWidth - (range.upperBound / range.lowerBound).leadingZeroBitCount

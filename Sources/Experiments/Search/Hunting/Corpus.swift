@@ -1,0 +1,135 @@
+import FaultlineExperiments
+import FaultlinePrimitives
+import FaultlineWorld
+
+/// The runs of a hunt that have shown something new, and the choice of the next run.
+///
+/// A run either has new faults, or repeats a kept run up to a site and goes on differently. The choice depends only on the lessons so
+/// far, the seed and the number of the run.
+package struct Corpus {
+  /// A run that is to be made.
+  package struct Order: Sendable {
+    package let trial: Trial
+    let aim: UInt64?
+    let known: Set<UInt64>
+    fileprivate let isWatched: Bool
+    fileprivate let point: HuntPoint
+    var latestAim: Nanoseconds { point.window.upperBound }
+
+    /// - Parameter budget: the number of events after which it is given up.
+    package func run(budget: UInt64) -> Run {
+      var telemetry = TelemetryPlan.off
+      telemetry.knownBehaviors = isWatched ? known : nil
+      let needsDigest = trial.world == nil
+      var run = Run(
+        point.scenario(of: trial), telemetry: telemetry, budget: budget, digests: needsDigest)
+      run.faultsMayMiss = true
+      return run
+    }
+  }
+
+  private struct Entry {
+    let site: Site
+    let trial: Trial
+    var tries = 0
+
+    /// What is new gets most of the runs, until it has had as many as the rest.
+    var weight: Double { site.promise / Double((1 + tries) * (1 + tries)) }
+  }
+
+  /// What is known about one point of the sweep.
+  private struct Knowledge {
+    var behaviors: Set<UInt64> = []
+    var entries: [Site.Kind: [Entry]] = [:]
+    var positions: [UInt64: (kind: Site.Kind, index: Int)] = [:]
+    var (runs, passes, cost) = (0.0, 0.0, 0.0)
+
+    /// Points get equal time. One whose runs nearly all fail gets less, because the first failure of a run hides the others.
+    var weight: Double { max(0.2, (passes + 1) / (runs + 1)) * runs / max(1, cost) }
+  }
+
+  package let points: [HuntPoint]
+  private let choices: Choices
+  package var isGuided: Bool
+  private var knowledge: [Knowledge]
+
+  /// - Parameter isGuided: false if each run is to depend on its number alone.
+  package init(_ points: [HuntPoint], seed: UInt64, isGuided: Bool) {
+    self.points = points
+    self.isGuided = isGuided
+    choices = Choices(seed: seed)
+    knowledge = points.map { _ in Knowledge() }
+  }
+
+  // MARK: Learning
+
+  package mutating func learn(_ lesson: Lesson, hasPassed: Bool) {
+    var known = exchange(&knowledge[lesson.point], with: Knowledge())
+    defer { knowledge[lesson.point] = known }
+    known.behaviors.formUnion(lesson.behaviors)
+    known.runs += 1
+    known.passes += hasPassed ? 1 : 0
+    known.cost += Double(lesson.cost)
+    if let (kind, index) = lesson.aim.flatMap({ known.positions[$0] }) { known.entries[kind]?[index].tries += 1 }
+    guard let trial = lesson.kept else { return }
+    for site in lesson.sites {
+      let entry = Entry(site: site, trial: trial)
+      guard let (kind, index) = known.positions[site.behavior] else {
+        known.positions[site.behavior] = (site.kind, known.entries[site.kind]?.count ?? 0)
+        known.entries[site.kind, default: []].append(entry)
+        continue
+      }
+      if site.score ?? 0 > known.entries[kind]?[index].site.score ?? 0 { known.entries[kind]?[index] = entry }
+    }
+  }
+
+  // MARK: Choosing
+
+  /// The first point as it is, without faults.
+  package var calm: Order { order(Trial(point: 0, rules: points[0].rules, world: nil), aim: nil) }
+
+  /// Whether a run of another version of the scenario has only faults that are still allowed.
+  package func allows(_ trial: Trial) -> Bool {
+    points.indices.contains(trial.point) && points[trial.point].rules == trial.rules
+  }
+
+  package func order(repeating trial: Trial) -> Order { order(trial, aim: nil) }
+
+  private func order(_ trial: Trial, aim: UInt64?) -> Order {
+    Order(
+      trial: trial, aim: aim, known: knowledge[trial.point].behaviors, isWatched: isGuided,
+      point: points[trial.point])
+  }
+
+  /// - Parameter number: from 1.
+  package func order(_ number: Int) -> Order {
+    var draws = Draws(choices, trial: UInt64(number))
+    let isWeighted = isGuided && knowledge.allSatisfy { $0.runs > 0 }
+    let point = isWeighted ? draws.index(weighted: knowledge.map(\.weight)) : pointInTurn(number)
+    let entries = isGuided ? knowledge[point].entries : [:]
+    let entry = draws.happens(onceIn: 2) ? Self.choose(from: entries, &draws) : nil
+    var trial = entry?.trial ?? Trial(point: point, rules: points[point].rules, world: draws.word())
+    // The run without faults has no speeds of its own, and other runs come to its places too.
+    if trial.world == nil, trial.faults.isEmpty, entry?.site.kind != .progress { trial.world = draws.word() }
+    var faults = HuntFaults(points[point], world: trial.world, draws)
+    faults.places = entries[.call]?.compactMap(\.site.place) ?? []
+    trial.faults = entry.map { faults.vary($0.trial.faults, at: $0.site, tries: $0.tries) } ?? faults.draw()
+    return order(trial, aim: entry?.site.behavior)
+  }
+
+  /// A server has far more functions than kinds of calls, so the kind of site is chosen first.
+  private static func choose(from entries: [Site.Kind: [Entry]], _ draws: inout Draws) -> Entry? {
+    let kinds = Site.Kind.allCases.compactMap { entries[$0] }
+    guard !kinds.isEmpty else { return nil }
+    let candidates = kinds[draws.index(weighted: kinds.map { $0.map(\.weight).max() ?? 0 })]
+    return candidates[draws.index(weighted: candidates.map(\.weight))]
+  }
+
+  /// The points take turns, in an order that the seed chooses for each round.
+  private func pointInTurn(_ number: Int) -> Int {
+    var draws = Draws(choices, trial: ~UInt64((number - 1) / points.count))
+    var order = Array(points.indices)
+    for place in order.indices { order.swapAt(place, draws.below(place + 1)) }
+    return order[(number - 1) % points.count]
+  }
+}

@@ -1,0 +1,106 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+
+extension HuntFaults {
+  /// Returns faults with which a kept run comes to one of its sites again, or near it, and then goes on differently.
+  ///
+  /// - Parameter tries: how many runs have been aimed at the site.
+  mutating func vary(_ kept: [Trial.Fault], at site: Site, tries: Int) -> [Trial.Fault] {
+    let moment = draws.one(of: site.moments)
+    faults = kept.filter { $0.begins <= moment.at }.sorted { $0.begins < $1.begins }
+    let kinds = Self.kinds(for: site.kind).filter {
+      point.kinds.contains($0) && ($0 != .partition || point.calm.cluster.nodes.count > 1)
+    }
+    // Runs that are under way do not count as tries yet.
+    let turn = draws.happens(onceIn: 4) ? draws.below(kinds.count + 2) : tries % (kinds.count + 2)
+    if turn < kinds.count {
+      aim(kinds[turn], at: site, moment)
+    } else if !faults.isEmpty, !draws.happens(onceIn: 4) {
+      changeRecentFault(before: moment.at, repeats: draws.below(4) < (site.kind == .progress ? 3 : 1))
+    } else if !sources.isEmpty {
+      add(draws.one(of: sources), on: subject(of: moment), at: moment.at + draws.time(pace / 1_000, pace / 2))
+    }
+    // Further faults test the recovery, but they can also hide what the first one has done.
+    let start = max(moment.at, window.lowerBound)
+    switch draws.below(3) {
+    case 0: fill(start..<window.upperBound)
+    case 1: fill(start..<min(window.upperBound, start + pace * 2))
+    default: break
+    }
+    return faults
+  }
+
+  /// The faults that are tried at a site, in this order.
+  private static func kinds(for site: Site.Kind) -> [HuntPlan.Kind] {
+    switch site {
+    case .call: [.power, .crash, .callError, .power, .holdThread, .power]
+    case .unsynced: Array(repeating: .power, count: 8)
+    case .line: [.pause, .crash, .partition, .power]
+    case .function: [.holdThread, .crash, .holdThread]
+    case .progress, .mark: []
+    }
+  }
+
+  private mutating func subject(of moment: Site.Moment) -> String {
+    moment.node.flatMap { victims.contains($0) ? $0 : nil } ?? drawSubject()
+  }
+
+  /// One of the last faults has probably led to the site. It is repeated, or else ended at the site, stretched or moved.
+  private mutating func changeRecentFault(before time: Nanoseconds, repeats: Bool) {
+    let index = faults.count - draws.logarithmic(1...min(3, faults.count))
+    var fault = faults[index]
+    guard fault.length > .zero else { return }
+    if repeats {
+      let start = max(time, fault.ends) + draws.time(fault.length / 8, fault.length * 2)
+      let aim = fault.place.map { Aim(place: $0, since: start) }
+      return append(fault.action, on: fault.subject, at: start, for: fault.length, aim: aim)
+    }
+    switch draws.below(3) {
+    case 0: fault.length = time - fault.begins + draws.time(pace / 1_000, pace / 10)
+    case 1: fault.length = draws.time(fault.length, fault.length * 4)
+    default:
+      let delay = draws.time(pace / 1_000, pace / 4)
+      fault.at = fault.at + delay
+      fault.begins = fault.begins + delay
+    }
+    if fault.ends <= window.upperBound { faults[index] = fault }
+  }
+
+  private mutating func aim(_ kind: HuntPlan.Kind, at site: Site, _ moment: Site.Moment) {
+    let subject = subject(of: moment)
+    let isCrash = kind == .crash || kind == .power
+    // Other faults matter only if they outlast a timeout.
+    let length = isCrash ? draws.time(span / 300, span / 8) : draws.time(span / 12, span / 2)
+    var (start, aim) = (moment.at, Aim?.none)
+    switch (kind, site.place, moment.node) {
+    case (.callError, let place?, _) where place.contains("path:"):
+      let calls = place.replacing("after:", with: "calls:", maxReplacements: 1)
+      append("io_error: {nodes: \(subject), \(calls)}", on: subject, at: start, for: length / 50)
+      return reveal(.callError, on: subject, after: start)
+    case (.power, _, _) where site.kind == .unsynced:
+      let hosts = draws.happens(onceIn: 3) ? subject : Spelling.list(victims)
+      start = start + .microseconds(1)
+      append("power: \(hosts), keeps: nothing", on: subject, at: start, for: length / 4)
+      return hideAnotherNode(than: subject, at: start, beyond: length / 4)
+    // What a call has left unsynced may matter only when clients rely on it.
+    case (.power, _, _) where draws.happens(onceIn: 4): start = start + draws.time(span / 100, span / 4)
+    // A line or a function often announces a few changes of the disk.
+    case (_, _, let node?) where isCrash && site.kind != .call && draws.happens(onceIn: 2):
+      aim = Aim(
+        place: "nodes: \(node), after: [write, sync, rename, remove], nth: \(draws.logarithmic(1...16))",
+        since: start)
+    case (.power, "after: send", let node?):
+      aim = Aim(
+        place: "nodes: \(node), after: send, unsynced: true, nth: \(draws.logarithmic(1...4))", since: start)
+    case (_, var place?, let node?):
+      if kind == .power { place = place.replacing("after: sync", with: "before: sync") }
+      let nth = site.kind == .function ? draws.logarithmic(1...8) : moment.nth
+      aim = Aim(place: "nodes: \(node), \(place), nth: \(nth)", since: moment.since)
+    default: start = start + draws.time(pace / 1_000, pace / 10)
+    }
+    guard kind != .holdThread || moment.node == subject else { return }
+    let action = kind == .pause ? "pause: \(subject)" : text(of: kind, on: subject, lasting: length)
+    append(action, on: subject, at: start, for: length, aim: aim)
+  }
+}

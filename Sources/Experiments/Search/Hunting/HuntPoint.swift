@@ -1,0 +1,140 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineWorkloads
+import FaultlineWorld
+
+/// One point of a scenario's sweep, ready for the faults of a hunt.
+package struct HuntPoint: Sendable {
+  /// As in `--set`; empty if the scenario has no sweep.
+  package let settings: String
+  /// Without faults, and without the expectations that any fault may break.
+  package let calm: Scenario
+  /// Those that the program can have.
+  package private(set) var kinds: [HuntPlan.Kind] = []
+  package let plan: HuntPlan
+  /// Faults begin and end in it.
+  package let window: Range<Nanoseconds>
+  /// It changes with anything that decides which faults are allowed.
+  let rules: UInt64
+  let context: FaultContext
+  /// The same scenario with threads that take turns at random; nil if its program has none.
+  private let shuffled: Scenario?
+
+  var isReal: Bool { calm.cluster.program.kind.usesRealProcesses }
+  var hasDatagrams: Bool { calm.network.base.transport == .datagram }
+  /// Whether a client relies on something between its operations, so that its own pauses matter.
+  var clientsHoldState: Bool { calm.workload?.operations.base is Lock }
+
+  package init(_ scenario: Scenario, settings: String) {
+    self.settings = settings
+    plan = scenario.hunt ?? HuntPlan()
+    let plain = scenario.changed {
+      ($0.faults, $0.choices, $0.hunt, $0.sweep) = ([], [], nil, nil)
+      $0.expectations = $0.expectationsUnderAnyFault
+    }
+    calm = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
+    shuffled = calm.setting("cluster.server.threads", to: "random")
+    context = ScenarioReader.faultContext(of: calm)
+    window = Self.window(of: calm)
+    var digest = Digest()
+    digest.fold(bytes: Array("\(scenario.huntText) \(calm.cluster.nodes) \(window.upperBound.count)".utf8))
+    rules = digest.words.low
+    var faults = HuntFaults(self, world: nil, Draws(Choices(seed: 0), trial: 0))
+    kinds = plan.kinds.filter { faults.canDraw($0) }
+  }
+
+  /// Clients have some time before the first fault, and the cluster has the time that it is given to recover after the last one.
+  private static func window(of scenario: Scenario) -> Range<Nanoseconds> {
+    let work = scenario.operationWindow ?? .zero..<(.zero + scenario.duration)
+    let length = work.upperBound - work.lowerBound
+    let bounds = scenario.expectations.compactMap { expectation -> Nanoseconds? in
+      switch expectation {
+      case .recovers(let bound, _), .converges(let bound): bound
+      default: nil
+      }
+    }
+    let rest = min(length / 2, length / 10 + (bounds.max() ?? .zero))
+    let start = work.lowerBound + length / 20
+    let end = max(start + Nanoseconds(1), min(scenario.healAt, work.upperBound - rest))
+    return (start - Instant.zero)..<(end - Instant.zero)
+  }
+
+  /// The scenario with a seed, and on machines of other speeds. Slow syncs widen the time in which data is not durable, and equal
+  /// latencies let requests arrive together.
+  private func scenario(in world: UInt64) -> Scenario {
+    var draws = Draws(Choices(seed: world), trial: 0)
+    var scenario = draws.happens(onceIn: 3) ? shuffled ?? calm : calm
+    scenario.seed = UInt64(draws.below(1_000_000_000))
+    if plan.kinds.contains(.disk), draws.happens(onceIn: 2) {
+      let sync = draws.time(.microseconds(500), .milliseconds(10))
+      scenario.disks.base.sync = .uniform(sync / 4, sync)
+    }
+    if plan.kinds.contains(.latency), draws.happens(onceIn: 2) {
+      let latency = draws.time(.microseconds(500), .milliseconds(10))
+      scenario.network.base.latency =
+        draws.happens(onceIn: 2) ? .constant(latency / 4) : .uniform(latency / 20, latency)
+    }
+    return scenario
+  }
+
+  /// Faults that the program cannot have are left out. The reader of scenarios decides that.
+  package func scenario(of trial: Trial) -> Scenario {
+    var scenario = trial.world.map(scenario(in:)) ?? calm
+    guard let lastEnd = trial.faults.map(\.ends).max() else { return scenario }
+    let aftermath = Self.aftermath(of: trial.faults)
+    scenario.expectations = calm.expectations.map { expectation in
+      switch expectation {
+      case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
+      case .converges(let bound): .converges(within: bound + aftermath)
+      default: expectation
+      }
+    }
+    // A run has little more to show when the cluster has had its time after the last fault.
+    let margin = max((window.upperBound - window.lowerBound) / 6, calm.workload?.timeout ?? .zero)
+    let unused = max(.zero, window.upperBound - max(lastEnd, window.lowerBound) - margin)
+    let needed = scenario.expectations == calm.expectations ? .zero : aftermath
+    scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
+    if isReal { scenario.leaveTimeForFinalReads() }
+    let ordered = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
+    scenario.faults = ordered.compactMap { try? ScenarioReader.fault(text: $0.text, context) }
+    return scenario
+  }
+
+  /// Delayed messages and syncs, queues and the backoff of TCP outlast a fault, by up to the time for which faults have acted without
+  /// a break. That time is not the program's to answer for.
+  private static func aftermath(of faults: [Trial.Fault]) -> Nanoseconds {
+    var (longest, stretch) = (Nanoseconds.zero, Nanoseconds.zero..<Nanoseconds.zero)
+    for fault in faults.sorted(by: { $0.begins < $1.begins }) {
+      let start = fault.begins > stretch.upperBound ? fault.begins : stretch.lowerBound
+      stretch = start..<max(stretch.upperBound, fault.ends)
+      longest = max(longest, stretch.upperBound - stretch.lowerBound)
+    }
+    return longest
+  }
+}
+
+extension Scenario {
+  /// Without a workload, the times of the program's requests may depend on the duration, which therefore stays.
+  fileprivate mutating func moveEnd(by time: Nanoseconds) {
+    guard let old = workload else { return }
+    duration = duration + time
+    healAt = healAt + time
+    workload?.stop = old.stop + time
+    workload?.finalReads = old.finalReads.map { $0 + time }
+  }
+
+  /// The first attempt of a read may time out on a connection that a fault has broken.
+  fileprivate mutating func leaveTimeForFinalReads() {
+    guard let old = workload, let start = old.finalReads, healAt == .zero + duration else { return }
+    healAt = max(healAt, start + old.timeout + old.timeout / 2)
+    duration = healAt - Instant.zero
+    workload?.spreadFinalReads(until: healAt)
+  }
+
+  /// Returns nil if its program has no such key.
+  fileprivate func setting(_ key: String, to value: String) -> Scenario? {
+    try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "", settings: [(key, value)])
+  }
+}

@@ -1,0 +1,57 @@
+// Coverage: the observer learns which functions of an executable file run.
+//
+// Each function of interest gets a probe, which is a breakpoint that its first call removes. Like the breakpoints of places, it takes
+// no virtual time.
+
+#include "../host.h"
+#if IS_SUPPORTED
+
+void set_probes(thread *self, int descriptor, pointer base) {
+  vt_machine *machine = self->machine;
+  process *process = self->process;
+  if (!machine->interest.coverage || !process->program->is_covered) return;
+  char path[32];
+  const vt_probe *probes;
+  snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
+  size_t count = machine->observer.find_probes(machine->observer.context, path, &probes);
+  if (!count) return;
+  // A server has tens of thousands of functions, so its code is read and written in one piece.
+  uint64_t first = probes[0].address, size = probes[count - 1].address + 1 - first;
+  snprintf(path, sizeof path, "/proc/%d/mem", self->tid);
+  SCOPED_DESCRIPTOR memory = open(path, O_RDWR | O_CLOEXEC);
+  SCOPED_BUFFER room = {0};
+  unsigned char *code = extend(&room, size);
+  if (memory < 0 || !read_memory(self, base + first, code, size)) return;
+  for (size_t place = 0; place < count; place++) code[probes[place].address - first] = TRAP;
+  if (pwrite(memory, code, size, base + first) > 0) process->probes = (probe_table){probes, count, base};
+}
+
+static int compare_probes(const void *address, const void *probe) {
+  uint64_t left = *(const uint64_t *)address, right = ((const vt_probe *)probe)->address;
+  return (left > right) - (left < right);
+}
+
+static bool has_same_probes(const process *one, const process *other) {
+  return one && one->probes.all == other->probes.all && one->probes.base == other->probes.base;
+}
+
+bool reaches_probe(thread *self) {
+  vt_machine *machine = self->machine;
+  probe_table probes = self->process->probes;
+  if (!probes.count) return false;
+  struct user_regs_struct registers;
+  trace(PTRACE_GETREGS, self->tid, 0, &registers);
+  registers.rip--;
+  uint64_t address = registers.rip - probes.base;
+  const vt_probe *probe = bsearch(&address, probes.all, probes.count, sizeof *probe, compare_probes);
+  if (!probe) return false;
+  trace(PTRACE_SETREGS, self->tid, 0, &registers);
+  write_code(self, registers.rip, probe->original);
+  // Otherwise each further child of a forking server would inherit the probe.
+  const process *parent = self->process->parent;
+  const thread *forker = has_same_probes(parent, self->process) ? find_thread(machine, parent->shown_pid) : NULL;
+  if (forker) patch_memory(forker, registers.rip, &probe->original, 1);
+  machine->observer.take_probe(machine->observer.context, probe);
+  return true;
+}
+#endif

@@ -1,0 +1,108 @@
+import Foundation
+import Testing
+
+@Suite("The feedback of a hunt", .enabled(if: ServerRun.isPossible))
+struct HuntFeedbackTests {
+  private func hunt(_ defect: String, _ arguments: String..., in folder: String) throws -> Tool.Answer {
+    let scenario = [
+      "\(Tool.root)/scenarios/servers/hunts/windows.yaml", "--set", "cluster.server.environment.DEFECT=\(defect)",
+    ]
+    return try Tool.run(["hunt"] + scenario + arguments, in: folder)
+  }
+
+  private func rows(_ file: String) throws -> [String] {
+    try String(contentsOfFile: file, encoding: .utf8).split(separator: "\n").map(String.init)
+  }
+
+  @Test(
+    "It aims at what is new, and so finds a defect in a narrow window",
+    arguments: [("file", 1), ("recovery", 2), ("line", 1), ("function", 1)])
+  func finds(defect: String, faults: Int) throws {
+    try Tool.within { folder in
+      let answer = try hunt(defect, "--runs", "400", "--fail-fast", "--out", "h", in: folder)
+      #expect(
+        answer.status == 1 && (faults...faults + 1).contains(answer.output.count { $0 == "↯" }), "\(answer.text)")
+      // This run has no probes.
+      #expect(try Tool.run("run", "h/finding-1.yaml", in: folder).status == 1)
+    }
+  }
+
+  @Test("It accuses no twin, and names the functions that it has not reached", arguments: ["recovery", "function"])
+  func twin(defect: String) throws {
+    try Tool.within { folder in
+      let answer = try hunt(
+        defect, "--runs", "40", "--set", "cluster.server.environment.TWIN=twin", "--out", "h", in: folder)
+      #expect(answer.status == 0, "\(answer.text)")
+      let unreached = try rows("\(folder)/h/unreached.txt")
+      #expect(unreached.contains("windows use_lease") && !unreached.contains("windows recover"))
+    }
+  }
+
+  @Test("Guided runs are the same on any number of cores, and if the hunt goes on later")
+  func repeatable() throws {
+    try Tool.within { folder in
+      _ = try hunt("recovery", "--runs", "24", "--jobs", "1", "--no-report", "--out", "whole", in: folder)
+      for _ in 1...2 {
+        _ = try hunt("recovery", "--runs", "12", "--jobs", "4", "--no-report", "--out", "later", in: folder)
+      }
+      let whole = try rows("\(folder)/whole/trials-1-of-1.jsonl")
+      #expect(whole.count == 24 && whole.contains { $0.contains(#""aim""#) })
+      #expect(try rows("\(folder)/later/trials-1-of-1.jsonl") == whole)
+    }
+  }
+
+  @Test("A hunt knows the corpus of a part that has run before it")
+  func merged() throws {
+    try Tool.within { folder in
+      _ = try hunt("line", "--runs", "12", "--shard", "2/2", "--no-report", "--out", "h", in: folder)
+      _ = try hunt("line", "--runs", "12", "--no-report", "--out", "h", in: folder)
+      let behaviors = try ["2-of-2", "1-of-1"].flatMap { try rows("\(folder)/h/trials-\($0).jsonl") }.flatMap {
+        row in
+        row.firstMatch(of: /"behaviors":\[([\d,]*)\]/)?.1.split(separator: ",") ?? []
+      }
+      #expect(!behaviors.isEmpty && Set(behaviors).count == behaviors.count)
+    }
+  }
+
+  @Test("A better value in the guidance of an SDK is kept, and a worse one is not")
+  func guidance() throws {
+    let script = """
+      echo >>starts
+      printf '{"antithesis_guidance": {"id": "g", "maximize": false, "guidance_data": {"left": 0, "right": %d}}}\\n' $(wc -l <starts)
+      exec sleep 99
+      """
+    let place = try Workspace("nodes: 1, server: {command: sh /scenario/node.sh}", files: ["node.sh": script])
+    _ = try place.faultline("hunt", "run.yaml", "--runs", "40", "--no-report")
+    let scores = try place.file(".jsonl").matches(of: /"score":(\d+)/).compactMap { Int($0.1) }
+    #expect(scores.count >= 2 && scores == Set(scores).sorted(), "\(scores)")
+  }
+
+  @Test("A program that notices the probes is hunted without them")
+  func selfCheck() throws {
+    let source =
+      "int pause(void); void f(void) {} int main(void) { return *(unsigned char *)f == 0xCC || pause(); }"
+    let place = try Workspace(
+      "nodes: 1, server: {setup: cc /scenario/a.c, command: ./a.out}", files: ["a.c": source])
+    let answer = try place.faultline("hunt", "run.yaml", "--runs", "3")
+    #expect(answer.status == 0 && answer.errors.contains("as with --independent"), "\(answer.text)")
+  }
+
+  @Test("A function is a place also in a server that has started before the cluster was ready")
+  func functionWithReady() throws {
+    let run = try ServerRun(
+      "print('up'); sleep(1); os.sync()", "cluster.server.ready={line: up}",
+      "faults=[{when: {function: sync}, for: 1s, crash: n1}]")
+    #expect(run.answer.status == 0 && run.lines.count { $0 == "up" } == 2, "\(run.text)")
+  }
+
+  @Test("A ready client goes on after a timeout without starting again")
+  func timeout() throws {
+    let place = try Workspace(
+      "nodes: 1, server: {command: python3 -m http.server 8000, client: {ready: http, options: {port: 8000}}}",
+      "workload: {type: register, clients: 1, keys: 1, mix: {get: 100%}, think: 300ms, start: 1s}",
+      "faults: [{at: 2s, for: 3s, pause: n1}]")
+    _ = try place.run()
+    #expect(try place.log(#""error": "timeout""#).count == 2 && place.log("killed at the timeout").isEmpty)
+    #expect(try place.log(#""type": "#).last?.contains(#""ok""#) == true)
+  }
+}

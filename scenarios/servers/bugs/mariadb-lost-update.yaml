@@ -1,0 +1,7 @@
+name: mariadb-lost-update
+extends: ../hunts/mariadb.yaml
+description: Repeatable read loses updates.
+duration: 3s
+cluster.server.client.options.isolation: repeatable read
+expect: [safety, {without: lost-update}]
+sweep: {seeds: 1..10}

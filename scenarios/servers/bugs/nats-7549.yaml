@@ -1,0 +1,11 @@
+name: nats-7549
+extends: ../hunts/nats.yaml
+description: A flipped bit at one server of three loses acknowledged writes.
+workload.mix: {put: 100%}
+workload.keys: 100
+workload.stop: 8s
+workload.start: 2s
+faults:
+  - {at: 10s, damage: {nodes: n1, path: "*/faultline/msgs/*.blk"}}
+  - {at: 10s, for: 100ms, crash: all}
+sweep: {seeds: 1..10}

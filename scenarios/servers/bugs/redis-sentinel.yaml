@@ -1,0 +1,2 @@
+name: redis-sentinel
+extends: ../redis-sentinel.yaml

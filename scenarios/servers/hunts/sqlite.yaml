@@ -1,0 +1,19 @@
+# Debian packages: python3
+# Build the client with ../crashes/build.sh.
+faultline: 1
+name: sqlite
+description: SQLite with its default of `synchronous`, in both kinds of journal.
+duration: 800ms
+cluster:
+  nodes: 1
+  program: server
+  server:
+    folder: ../crashes
+    command: [/usr/bin/python3, -S, /scenario/engines.py, sqlite]
+    environment: {IP: '${ip}', PATIENT: yes, PRAGMAS: pragma journal_mode = delete}
+    client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
+workload: {type: own, clients: 1}
+expect: [safety, linearizable]
+sweep:
+  vary:
+    cluster.server.environment.PRAGMAS: [pragma journal_mode = delete, pragma journal_mode = wal]

@@ -1,0 +1,11 @@
+# Debian packages: zookeeper python3-kazoo
+faultline: 1
+name: zookeeper
+extends: ../workloads/zookeeper.yaml
+description: One server of ZooKeeper, on each kind of file system.
+duration: 5s
+workload: {type: set-full, stale_reads: forbidden, clients: 2, think: 100ms}
+faults: []
+sweep:
+  vary:
+    disks.filesystem: [ext4, xfs, posix]
