@@ -95,6 +95,17 @@ struct HuntFeedbackTests {
     #expect(run.answer.status == 0 && run.lines.count { $0 == "up" } == 2, "\(run.text)")
   }
 
+  @Test("The options of a ready client can be read as Faultline writes them")
+  func writtenOptions() throws {
+    let place = try Workspace(
+      "nodes: 1, server: {command: sleep 99, client: {ready: etcd, options: {port: 7000, lease: 3, reads: local}}}",
+      "workload: {type: register, think: 1s}")
+    let written = try place.faultline("validate", "run.yaml", "--show").output
+    try written.write(toFile: "\(place.folder)/again.yaml", atomically: true, encoding: .utf8)
+    let answer = try place.faultline("validate", "again.yaml")
+    #expect(answer.status == 0, "\(answer.text)")
+  }
+
   @Test("A ready client goes on after a timeout without starting again")
   func timeout() throws {
     let place = try Workspace(

@@ -48,10 +48,17 @@ enum ReadyClient: String, CaseIterable, Sendable {
 
   /// Rejects a value with which the client could never work.
   func check(_ option: String, _ field: Field) throws(ScenarioError) {
+    // Options are texts, and a scenario that Faultline has written has them in quotes.
+    func checkNumber(upTo most: Int) throws(ScenarioError) {
+      let expected = "a whole number from 1 to \(most)"
+      guard let number = Int(try field.text(expected)), (1...most).contains(number) else {
+        throw field.mismatch(expected: expected)
+      }
+    }
     switch option {
-    case "port": _ = try field.integer(in: 1...65_535)
-    case "replicas", "rollback_every": _ = try field.integer(in: 1...1_000_000)
-    case "lease" where self == .etcd: _ = try field.integer(in: 1...1_000_000)
+    case "port": try checkNumber(upTo: 65_535)
+    case "replicas", "rollback_every": try checkNumber(upTo: 1_000_000)
+    case "lease" where self == .etcd: try checkNumber(upTo: 1_000_000)
     case "lease":
       let expected = "a number of seconds above 0"
       guard let seconds = Double(try field.text(expected)), seconds > 0, seconds.isFinite else {
