@@ -70,8 +70,9 @@ struct HuntReport {
     var seen = Set(hunt.calmBehaviors)
     let news = rows.map { _, row in (row.lesson?.behaviors ?? []).count { seen.insert($0).inserted } }
     let late = news.suffix(rows.count / 2).reduce(0, +)
+    // A server calls thousands of functions without any fault, and these say nothing about the search.
     let outlook =
-      rows.count < 100 || late * 100 > seen.count
+      rows.count < 100 || late * 100 > news.reduce(0, +)
       ? "More time is likely to show more."
       : "More time is unlikely to show many more; another workload or further actions may."
     var text =
@@ -123,14 +124,18 @@ struct HuntReport {
     let isJudged = (verdicts[.inconclusive] ?? 0) * 2 < rows.count || hunt.calm.verdict == .violation
     let judged = Set(rows.filter { $0.row.verdict != .inconclusive }.map(\.row.lesson?.point))
     let unjudged = hunt.corpus.points.enumerated().filter { !judged.contains($0.offset) }.map(\.element.settings)
-    return missed.map { "No run has reached “\($0)”." }
-      + (hunt.openFailures == 0
-        ? [] : ["Failures of an earlier version have not been repeated yet: \(hunt.openFailures)."])
-      + (verdicts[.violation] == nil || !starts.isEmpty
-        ? [] : ["The faults of the failed runs are missing; use --again."])
-      + (isJudged
-        ? unjudged.filter { !$0.isEmpty }.map { "No run with \($0) was judged." }
-        : ["Too few runs could be judged."])
+    var doubts = missed.map { "No run has reached “\($0)”." }
+    if hunt.openFailures > 0 {
+      doubts.append("Failures of an earlier version have not been repeated yet: \(hunt.openFailures).")
+    }
+    if verdicts[.violation] != nil, starts.isEmpty {
+      doubts.append("The faults of the failed runs are missing; use --again.")
+    }
+    guard isJudged else { return doubts + ["Too few runs could be judged."] }
+    if !rows.contains(where: { $0.row.lesson?.hadFault == true }) {
+      doubts.append("No fault has had an effect in any run.")
+    }
+    return doubts + unjudged.filter { !$0.isEmpty }.map { "No run with \($0) was judged." }
   }
 
   // MARK: Findings

@@ -87,6 +87,34 @@ struct HuntFeedbackTests {
     #expect(answer.status == 0 && answer.errors.contains("as with --independent"), "\(answer.text)")
   }
 
+  @Test("A hunt whose faults have no effect does not pass")
+  func noEffect() throws {
+    let place = try Workspace(
+      "nodes: 1, server: {command: sleep 99}",
+      "hunt: {without: [partition, latency, link, pause, slow, crash, power, clock, hold_thread]}")
+    let answer = try place.faultline("hunt", "run.yaml", "--runs", "5")
+    #expect(answer.status == 2 && answer.output.contains("No fault has had an effect"), "\(answer.text)")
+  }
+
+  @Test("An action keeps its length when a run is varied")
+  func lengthOfAction() throws {
+    let program = """
+      import time
+      while True:
+          start = time.monotonic()
+          time.sleep(0.05)
+          length = time.monotonic() - start
+          if length > 0.1: print("paused", flush=True)
+          assert length % 1 < 0.06
+      """
+    let place = try Workspace(
+      "nodes: 1, server: {command: python3 -S /scenario/node.py}",
+      "hunt: {without: [partition, latency, link, pause, slow, crash, power, disk, clock, hold_thread], actions: [{pause: n1, for: 1s}]}",
+      files: ["node.py": program])
+    let answer = try place.faultline("hunt", "run.yaml", "--runs", "40", "--shrink", "1ms")
+    #expect(answer.status == 0, "\(answer.text)")
+  }
+
   @Test("A function is a place also in a server that has started before the cluster was ready")
   func functionWithReady() throws {
     let run = try ServerRun(

@@ -34,7 +34,7 @@ package struct Corpus {
     var tries = 0
 
     /// What is new gets most of the runs, until it has had as many as the rest.
-    var weight: Double { site.promise / Double((1 + tries) * (1 + tries)) }
+    var weight: Double { site.priority / Double((1 + tries) * (1 + tries)) }
   }
 
   /// What is known about one point of the sweep.

@@ -51,6 +51,10 @@ extension HuntFaults {
     let index = faults.count - draws.logarithmic(1...min(3, faults.count))
     var fault = faults[index]
     guard fault.length > .zero else { return }
+    // The scenario has chosen the lengths of its own actions, and its program need not survive others.
+    if let action = point.plan.actions.first(where: { point.text(of: $0) == fault.action }) {
+      return add(.action(action), on: fault.subject, at: max(time, fault.ends))
+    }
     if repeats {
       let start = max(time, fault.ends) + draws.time(fault.length / 8, fault.length * 2)
       let aim = fault.place.map { Aim(place: $0, since: start) }

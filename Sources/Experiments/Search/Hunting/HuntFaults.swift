@@ -171,8 +171,7 @@ struct HuntFaults {
     switch source {
     case .action(let branch):
       let length = min(span, branch.length.value(at: draws.word()))
-      let action = branch.action.fault.written(point.context).map { "\($0.key): \($0.value)" }.joined(
-        separator: ", ")
+      let action = point.text(of: branch)
       // An action that is cut short could leave the cluster half changed, and no operator begins one twice at once.
       let from =
         start + length <= window.upperBound

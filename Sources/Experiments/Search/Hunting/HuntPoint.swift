@@ -14,7 +14,7 @@ package struct HuntPoint: Sendable {
   /// Those that the program can have.
   package private(set) var kinds: [HuntPlan.Kind] = []
   package let plan: HuntPlan
-  /// Faults begin and end in it.
+  /// Faults are drawn in it. Those at a site or a place can begin outside of it.
   package let window: Range<Nanoseconds>
   /// It changes with anything that decides which faults are allowed.
   let rules: UInt64
@@ -43,6 +43,11 @@ package struct HuntPoint: Sendable {
     rules = digest.words.low
     var faults = HuntFaults(self, world: nil, Draws(Choices(seed: 0), trial: 0))
     kinds = plan.kinds.filter { faults.canDraw($0) }
+  }
+
+  /// One of the scenario's actions, as a trial has it.
+  func text(of action: PlannedFault.Branch) -> String {
+    action.action.fault.written(context).map { "\($0.key): \($0.value)" }.joined(separator: ", ")
   }
 
   /// Clients have some time before the first fault, and the cluster has the time that it is given to recover after the last one.

@@ -8,6 +8,8 @@ package struct Lesson: Codable, Sendable {
   let aim: UInt64?
   /// Its number of events. Unlike its CPU time, that is the same on every machine.
   let cost: UInt64
+  /// Whether any of its faults has had an effect.
+  package let hadFault: Bool
   /// Those that no earlier run of its point has shown.
   package fileprivate(set) var behaviors: [UInt64] = []
   fileprivate(set) var sites: [Site]
@@ -19,6 +21,7 @@ package struct Lesson: Codable, Sendable {
     point = order.trial.point
     aim = order.aim
     cost = result.events
+    hadFault = result.recording.faults.contains(where: \.hadEffect)
     kept = order.trial
     kept?.faults = order.trial.faults(in: result)
     sites = Survey(of: result, beyond: order.known).sites
