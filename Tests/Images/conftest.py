@@ -3,7 +3,7 @@
     python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
     sudo venv/bin/pytest Tests/Images
 
-It needs Debian's packages mmdebstrap, skopeo, umoci, docker-registry and musl-tools. Root makes the image, and the root file system
+It needs Debian's packages mmdebstrap, skopeo, umoci, docker-registry, musl-tools, python3-pytest and golang-go. Root makes the image, and the root file system
 in which an ordinary user installs the wheel.
 """
 

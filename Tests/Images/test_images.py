@@ -48,11 +48,11 @@ def tar(files):
     return content.getvalue()
 
 
-def saved(*layers, architecture="amd64"):
+def saved(*layers, architecture="amd64", **settings):
     """An archive as `docker save` writes it."""
     layers = {f"{number}.tar": tar(layer) for number, layer in enumerate(layers)}
     digests = ["sha256:" + hashlib.sha256(layer).hexdigest() for layer in layers.values()]
-    configuration = {"architecture": architecture, "os": "linux", "config": SETTINGS, "rootfs": {"type": "layers", "diff_ids": digests}}
+    configuration = {"architecture": architecture, "os": "linux", "config": SETTINGS | settings, "rootfs": {"type": "layers", "diff_ids": digests}}
     manifest = [{"Config": "config.json", "Layers": list(layers)}]
     return tar({"manifest.json": json.dumps(manifest).encode(), "config.json": json.dumps(configuration).encode(), **layers})
 
@@ -118,6 +118,14 @@ def test_an_entry_point_gives_its_files_away_and_drops_root(tmp_path, debian, dr
     assert run(tmp_path, server, **keys)[1].count("say redis redis refused") == 2
     server["command"] += " --appendfsync no"
     assert call(*scenario(tmp_path, server, **keys)).returncode == 1
+
+
+def test_what_an_image_asks_for_in_vain_is_named(tmp_path):
+    files = {"sleep": pathlib.Path("/bin/busybox").read_bytes()}
+    settings = {"Entrypoint": ["/sleep"], "Cmd": ["9"], "StopSignal": "SIGINT", "Healthcheck": {"Test": ["CMD", "/ping"]}}
+    (tmp_path / "image.tar").write_bytes(saved(files, **settings))
+    text = succeed(*scenario(tmp_path, {"image": "image.tar"}))
+    assert "n1: the HEALTHCHECK" in text and "/ping" in text and "STOPSIGNAL 'SIGINT'" in text
 
 
 def refusal(*words):

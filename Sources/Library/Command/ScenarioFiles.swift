@@ -16,8 +16,10 @@ extension Scenario {
   /// The points of a sweep have the same notes.
   private static let toldNotes = Mutex<Set<String>>([])
 
-  func tellNotes(_ path: String) {
-    for note in (cluster.program.processes?.notes ?? []).map({ "warning: \(path): \($0)\n" }) {
+  func tellNotes(_ path: String) { Self.tell(cluster.program.processes?.notes ?? [], path) }
+
+  private static func tell(_ notes: [String], _ path: String) {
+    for note in notes.map({ "warning: \(path): \($0)\n" }) {
       if Self.toldNotes.withLock({ $0.insert(note).inserted }) { Terminal.tell(note) }
     }
   }
@@ -26,6 +28,7 @@ extension Scenario {
   func requireMachine(_ path: String) throws {
     tellNotes(path)
     if let obstacle { throw CommandError(.missingTool, "\(path): \(obstacle)") }
+    Self.tell(cluster.program.processes?.imageNotes ?? [], path)
   }
 }
 

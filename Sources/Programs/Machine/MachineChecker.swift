@@ -82,6 +82,7 @@ package struct MachineChecker: ProgramChecker {
   package mutating func finish(at end: Instant) {
     if let host { report.missedPlaces = host.places.doubts { host.cluster.names[$0.index] } }
     report.doubts += (maelstrom?.doubts(at: end) ?? []) + ledger.doubts + (host?.life.doubts ?? [])
+    report.doubts += host?.life.volumes.doubts ?? []
     if let (host, sentence) = spared.first(where: \.host.hasLostPower) {
       report.doubts.append("\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
     }

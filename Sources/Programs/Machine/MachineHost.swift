@@ -120,10 +120,13 @@ final class MachineHost: @unchecked Sendable {
   private func makeMachine() throws {
     switch kind {
     case .isolated(let makeImage):
-      let (image, old) = (try makeImage(program), (image: self.image, disk: disk, machine: machine))
+      let old = (image: self.image, disk: disk, machine: machine)
+      var image = try makeImage(program)
+      let volumes = life.volumes.attach(to: &image, model: fileSystem)
       let isolated = try VirtualMachine(image, network, limits: limits, observer, logsCalls: logsCalls)
       machine = isolated
       observer.disk = HostedDisk(image.disk(in: isolated.root), model: fileSystem)
+      disk?.shared = volumes
       self.image = image
       if let image = old.image, let files = old.disk {
         withExtendedLifetime(old.machine) { disk?.adopt(files, of: image) }
@@ -156,7 +159,11 @@ final class MachineHost: @unchecked Sendable {
     network.refusal = nil
     for (damage, seed, fault) in exchange(&damages, with: []) {
       for number in 0..<UInt64(damage.records) {
-        guard let sentence = disk?.damage(damage, seed: seed &+ number) else { break }
+        var sentence = disk?.damage(damage, seed: seed &+ number)
+        for volume in disk?.shared ?? [] where sentence == nil && !life.isInUse(volume) {
+          sentence = volume.disk.damage(damage, seed: seed &+ number)
+        }
+        guard let sentence else { break }
         isDamaged = true
         observer.news.append(.damaged(by: fault))
         try log("(\(sentence))", isHighlighted: true)
@@ -187,7 +194,9 @@ final class MachineHost: @unchecked Sendable {
     hasLostPower = true
     disk?.clock = time
     defer { copyDisk(as: "disk-after-crash") }
-    return disk?.losePower(keeping: survival) ?? []
+    guard let disk else { return [] }
+    return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: life.isInUse($0)) }
+      + disk.losePower(keeping: survival)
   }
 
   /// Kills all processes, and returns the packets that close their connections.

@@ -349,9 +349,10 @@ void forget_files(thread *);
 bool has_ready_file(thread *);
 
 // disk.c
+bool is_disk_device(const vt_machine *, dev_t);
 bool is_on_disk(const vt_machine *, const open_file *);
 /// Tells the observer, if it is interested.
-void report_change(vt_machine *, vt_change);
+void report_change(vt_machine *, dev_t, vt_change);
 /// The file has just got this size.
 void note_size(vt_machine *, const open_file *, int64_t size);
 int64_t write_to_file(thread *, const open_file *, const transfer *);

@@ -13,7 +13,9 @@ package final class HostedDisk {
     let number: UInt64?
     /// 0 stands for all files.
     var inode: UInt64 = 0
-    var upTo: UInt64 = 0
+    var isShared = false
+    /// For each of its `targets`, the last change when it began.
+    var upTo: [UInt64] = []
     var isDataOnly = false
     var error: Int32 = 0
   }
@@ -22,6 +24,8 @@ package final class HostedDisk {
   private static let mappingInterval = Nanoseconds.seconds(5)
 
   package let folder: NodeFolder
+  /// The volumes that other machines have too. Syncs and errors of their files are those of this disk.
+  package var shared: [SharedVolume] = []
   /// nil if nothing can be lost in this run.
   private let empty: FileSystem?
   private var model: FileSystem?
@@ -44,6 +48,7 @@ package final class HostedDisk {
         readMappings(into: &model!)
       }
       model?.clock = clock
+      for volume in shared { volume.disk.clock = max(volume.disk.clock, clock) }
     }
   }
 
@@ -56,13 +61,13 @@ package final class HostedDisk {
 
   deinit { forgetMappings() }
 
-  var followsChanges: Bool { model != nil }
+  var followsChanges: Bool { model != nil || shared.contains(where: \.disk.followsChanges) }
 
   /// It reads the mapped files, because many programs map a file only to read it.
   var hasUnsyncedChanges: Bool {
     guard var model else { return false }
     if model.isClean { readMappings(into: &model) }
-    return !model.isClean
+    return !model.isClean || shared.contains(where: \.disk.hasUnsyncedChanges)
   }
 
   // MARK: Incarnations
@@ -78,6 +83,7 @@ package final class HostedDisk {
 
   /// The same while programs run.
   package func syncAll() {
+    for volume in shared { volume.disk.syncAll() }
     guard model != nil else { return }
     readMappings(into: &model!)
     model!.sync(nil, upTo: model!.changes)
@@ -190,6 +196,16 @@ package final class HostedDisk {
 
   func take(_ change: vt_change) {
     if change.kind == VT_SYNC_BEGUN { return beginSync(change) }
+    guard change.is_shared else { return apply(change) }
+    // Shared volumes have no inode in common, and each ignores those of the others.
+    for volume in shared where change.kind != VT_CREATED || volume.disk.mayHave(change.name) {
+      volume.disk.apply(change)
+    }
+  }
+
+  private func mayHave(_ name: vt_name) -> Bool { name.folder == 0 || nodes[name.folder] != nil }
+
+  private func apply(_ change: vt_change) {
     guard model != nil else { return }
     let (entry, other) = (entry(change.name), entry(change.other_name))
     let bytes = [UInt8](UnsafeRawBufferPointer(start: change.bytes, count: change.bytes == nil ? 0 : change.count))
@@ -237,12 +253,20 @@ package final class HostedDisk {
 
   // MARK: Syncs
 
+  private func targets(of sync: Sync) -> [HostedDisk] {
+    (sync.isShared ? [] : [self]) + (sync.isShared || sync.inode == 0 ? shared.map(\.disk) : [])
+  }
+
   private func beginSync(_ change: vt_change) {
-    if model != nil { readMappings(of: nodes[change.inode], into: &model!) }
-    begun.append(
-      Sync(
-        number: change.sync, inode: change.inode, upTo: model?.changes ?? 0, isDataOnly: change.is_data_only,
-        error: change.error))
+    var sync = Sync(
+      number: change.sync, inode: change.inode, isShared: change.is_shared, isDataOnly: change.is_data_only,
+      error: change.error)
+    for disk in targets(of: sync) {
+      if disk.model != nil { disk.readMappings(of: disk.nodes[sync.inode], into: &disk.model!) }
+      sync.upTo.append(disk.model?.changes ?? 0)
+    }
+    for volume in shared where sync.isShared && volume.disk.nodes[sync.inode] != nil { volume.hasData = true }
+    begun.append(sync)
   }
 
   /// Returns a token for each sync that processes have begun in a turn.
@@ -261,19 +285,20 @@ package final class HostedDisk {
     guard var sync = syncs[token.rawValue], sync.number != nil else { return }
     if outcome == .failed, sync.error == 0 { sync.error = isFull ? ENOSPC : EIO }
     syncs[token.rawValue] = sync
-    guard sync.inode != 0 else {
-      // `sync` cannot report an error, so a program could not know of one.
-      if outcome != .lost { model?.sync(nil, upTo: sync.upTo) }
-      return
-    }
-    guard let node = nodes[sync.inode] else { return }
-    if sync.error == 0, outcome == .written { model?.sync(node, upTo: sync.upTo, isDataOnly: sync.isDataOnly) }
-    guard sync.error == EIO else { return }
-    model?.failSync(node, upTo: sync.upTo)
+    for (disk, upTo) in zip(targets(of: sync), sync.upTo) { disk.apply(sync, upTo: upTo, outcome) }
+    guard sync.error == EIO, targets(of: sync).contains(where: { $0.nodes[sync.inode] != nil }) else { return }
     // The other syncs of the file have waited for the same pages.
-    for (generation, other) in syncs where other.inode == sync.inode && generation > token.rawValue {
-      syncs[generation]?.error = EIO
+    for (generation, other) in syncs where generation > token.rawValue {
+      if other.inode == sync.inode, other.isShared == sync.isShared { syncs[generation]?.error = EIO }
     }
+  }
+
+  private func apply(_ sync: Sync, upTo: UInt64, _ outcome: SyncOutcome) {
+    // `sync` cannot report an error, so a program could not know of one.
+    if sync.inode == 0, outcome != .lost { model?.sync(nil, upTo: upTo) }
+    guard let node = nodes[sync.inode] else { return }
+    if sync.error == 0, outcome == .written { model?.sync(node, upTo: upTo, isDataOnly: sync.isDataOnly) }
+    if sync.error == EIO { model?.failSync(node, upTo: upTo) }
   }
 
   /// Returns the machine's number for a sync that has ended, and its `errno` or 0; nil if no thread waits for it.

@@ -36,8 +36,8 @@ package struct MachineImage: Hashable, Sendable {
   private let mounts: [Mount]
   /// It takes the place of the installed software.
   package var container: ContainerFiles?
-  /// The real folders of the container's shared volumes, by their sources.
-  package var sharedFolders: [String: String] = [:]
+  /// The real paths that `RunVolumes` has given to volumes, by their targets.
+  package internal(set) var volumePaths: [String: String] = [:]
   package var runsTemplates = false
 
   /// - Parameter hosts: the names that programs can resolve.
@@ -172,7 +172,7 @@ package struct MachineImage: Hashable, Sendable {
       entries.append((kind, path.pathParts.joined(separator: "/"), content))
     }
     let manager = FileManager.default
-    for (kind, path, content) in container?.entries ?? [] { add(kind, path, sharedFolders[content] ?? content) }
+    for (kind, path, content) in container?.entries ?? [] { add(kind, path, volumePaths[path] ?? content) }
     for path in CommandWords.software where container == nil && manager.fileExists(atPath: path) {
       let link = try? manager.destinationOfSymbolicLink(atPath: path)
       add(link == nil ? VT_MOUNT : VT_LINK, path, link ?? path)

@@ -72,6 +72,8 @@ package protocol ProcessSettings: VariedSettings {
   var obstacle: String? { get }
   /// What the scenario asks for and the run does not do, one sentence each.
   var notes: [String] { get }
+  /// The same for its images, which this loads.
+  var imageNotes: [String] { get }
   var hasHealthChecks: Bool { get }
   /// Whether the processes run in real time.
   var isRealTime: Bool { get }

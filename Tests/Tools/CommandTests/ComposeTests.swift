@@ -45,7 +45,7 @@ struct ComposeTests {
   }
 
   @Test(
-    "A lock in a shared volume keeps another service waiting, and a loss of power that spares its files is no success"
+    "A lock in a shared volume keeps another service waiting"
   )
   func sharedVolume() throws {
     let project = try ComposeProject(
@@ -64,8 +64,49 @@ struct ComposeTests {
       ])
     try project.shell("cc -static -o lock lock.c")
     #expect(try project.run().status == 0 && project.said() == ["in", "out", "in", "out"])
-    let answer = try project.run("faults=[{at: 1s, for: 1s, power: a1}]")
-    #expect(answer.status == 2 && answer.output.contains("not on its disk"), "\(answer.text)")
+  }
+
+  @Test("A shared volume loses what no node has synced, once the last of its nodes loses its power")
+  func sharedDisk() throws {
+    let project = try ComposeProject(
+      """
+      services:
+        a: {image: ./root, command: sh /scenario/write, volumes: ['u:/u', 'v:/v'], healthcheck: {test: 'true'}}
+        b: {image: ./root, command: sh -c 'sleep 3; sync /v/synced; sleep 99', volumes: ['u:/u', 'v:/v'], healthcheck: {test: 'true'}}
+      """,
+      files: [
+        "write":
+          "echo say has $(cat /v/* /u/*); sleep 2; echo 1 >/v/synced; echo 2 >/v/unsynced; echo 3 >/u/unsynced; sleep 99"
+      ])
+    let all = try project.run("faults=[{at: 4s, for: 1s, power: all, keeps: nothing}]")
+    #expect(try all.status == 0 && project.said() == ["has", "has 1"], "\(all.text)")
+    let one = try project.run("faults=[{at: 4s, for: 1s, power: a, keeps: nothing}]")
+    #expect(try project.said() == ["has", "has 1 2 3"])
+    #expect(one.status == 2 && one.output.contains("no loss of power has reached"), "\(one.text)")
+    _ = try project.run(
+      "faults=[{at: 0s, for: 3s, io_error: {nodes: a, calls: write, path: unsynced}}, {at: 4s, for: 1s, crash: a}]")
+    #expect(try project.said() == ["has", "has 1"])
+  }
+
+  @Test("Read-only files and folders cannot be written, or else a warning says so")
+  func readOnly() throws {
+    let project = try ComposeProject(
+      "services: {a: {image: ./root, command: sh /a/start, volumes: ['./in:/a:ro', './in/start:/b:ro', './in:/c:ro', /c/inner]}}",
+      files: ["in/start": "for file in /a/start /a/new /b; do touch $file || echo say refused; done; sleep 99"])
+    let answer = try project.run()
+    #expect(try project.said() == ["refused", "refused", "refused"])
+    #expect(answer.errors.contains("a: programs can write in their copy of /c,"), "\(answer.text)")
+  }
+
+  @Test("A service has the keys of the one that it extends, and a link is a name")
+  func extends() throws {
+    let project = try ComposeProject(
+      """
+      services:
+        a: {image: ./root, command: sleep 99, environment: [X=1, Y=1]}
+        b: {extends: a, links: ['a:db'], environment: {Y: 2}, command: sh -c 'echo say $$X $$Y $$(grep db /etc/hosts); sleep 99'}
+      """)
+    #expect(try project.run().status == 0 && project.said() == ["1 2 10.0.0.1 db"])
   }
 
   @Test(
@@ -156,6 +197,9 @@ struct ComposeTests {
       ("image: ./root, env_file: long/passwd", 65, "whose links can be followed"),
       ("image: ./root}}\nfaultline: {a: {b: 1", 65, "unknown key 'faultline'"),
       ("image: ./root}}\nx-faultlin: {a: {b: 1", 65, "did you mean 'x-faultline'"),
+      ("image: ./root, x-faultlin: {}", 65, "did you mean 'x-faultline'"),
+      ("image: ./root}}\nvolumes: {u: {driver: local}, v: {driver: nfs", 0, "no effect: volumes.driver (v)"),
+      ("image: ./root, tmpfs: '/a:size=1m'", 0, "the options of tmpfs (a)"),
       ("image: './out:tag'", 65, "/etc is outside"),
       ("image: ./root, x-faultline: {image: /}", 65, "/ is outside"),
       ("image: ./root}}\nx-faultline: {cluster: {server: {folder: /}", 65, "cannot have this key"),

@@ -15,6 +15,13 @@ extension ComposeFile {
     if let mode = field.inner("network_mode"), try mode.text("bridge") != "bridge" {
       throw mode.mismatch(expected: "bridge, because each service is a host of the simulated network")
     }
+    for (key, inner) in field.entries ?? []
+    where key != "x-faultline" && nearest(to: key, among: ["x-faultline"]) != nil {
+      throw inner.keyError("unknown key; did you mean 'x-faultline'?")
+    }
+    if (try? field.inner("deploy")?.inner("mode")?.text(""))?.hasSuffix("job") == true {
+      ignore("deploy.mode", in: service.name)
+    }
     ignore(keysOf: field, "", besides: Self.honored, in: service.name)
     ignore(
       keysOf: field.inner("deploy"), "deploy.", besides: ["replicas", "mode", "restart_policy"], in: service.name)
@@ -164,6 +171,9 @@ extension ComposeFile {
 
   private mutating func addVolumes(of service: Service, to keys: inout [String: Tree]) throws(ScenarioError) {
     var temporary = try service.field.given("tmpfs")?.texts().map { String($0.prefix { $0 != ":" }) } ?? []
+    if try service.field.given("tmpfs")?.texts() ?? [] != temporary {
+      ignore("the options of tmpfs", in: service.name)
+    }
     var volumes: [Tree] = []
     for volume in service.field.given("volumes")?.elements ?? [] {
       var parts = try parts(of: volume)

@@ -43,11 +43,12 @@ struct ComposeFile {
     let fields = try FieldReader(
       tree, name: "", keys: known + extensions, later: ["include"], whole: "the Compose file")
     try readServices(fields.required("services"))
-    for (name, volume) in top("volumes")?.entries ?? [] {
-      ignore(keysOf: volume, "volumes.", besides: ["name", "labels", "driver"], in: name)
-    }
-    for (name, network) in top("networks")?.entries ?? [] {
-      ignore(keysOf: network, "networks.", besides: ["name", "labels", "driver"], in: name)
+    for (kind, driver) in [("volumes", "local"), ("networks", "bridge"), ("configs", ""), ("secrets", "")] {
+      for (name, field) in top(kind)?.entries ?? [] {
+        let isUsual = (try? field.inner("driver")?.text("")) == driver
+        ignore(
+          keysOf: field, kind + ".", besides: ["name", "labels", "file"] + (isUsual ? ["driver"] : []), in: name)
+      }
     }
   }
 

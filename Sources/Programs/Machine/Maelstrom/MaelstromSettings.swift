@@ -110,6 +110,7 @@ extension MaelstromSettings: ProcessSettings {
     workload is Register ? .ifThereIsTime : .never
   }
   package var notes: [String] { [] }
+  package var imageNotes: [String] { [] }
   package var hasHealthChecks: Bool { false }
   package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.obstacle != nil }
   package var realTimeReason: String? { programs.contains(where: \.isRealTime) ? nil : VirtualMachine.obstacle }

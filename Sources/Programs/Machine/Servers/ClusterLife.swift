@@ -29,6 +29,7 @@ final class ClusterLife {
   /// One for each role, and a last one for the whole cluster.
   private var stages: [Stage] = []
   private var hosts: [Unmanaged<MachineHost>] = []
+  let volumes = RunVolumes()
   private var limit = Nanoseconds.zero
   private(set) var template: TemplateRun?
   /// What each node with `depends_on` waits for, until it starts.
@@ -97,6 +98,14 @@ final class ClusterLife {
   }
 
   private func host(_ index: Int) -> MachineHost { hosts[index].takeUnretainedValue() }
+
+  /// Whether a host that has the volume runs a program.
+  func isInUse(_ volume: SharedVolume) -> Bool {
+    hosts.indices.map(host).contains { host in
+      host.role != nil && host.disk?.shared.contains { $0 === volume } == true
+        && host.virtual?.processes.isEmpty == false
+    }
+  }
   private func present(in stage: Stage) -> [Int] { stage.nodes.filter { !absent.contains($0) } }
   private func isServing(_ stage: Stage) -> Bool {
     present(in: stage).allSatisfy { host($0).service == .ready || settled.contains($0) }

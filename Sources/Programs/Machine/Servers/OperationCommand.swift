@@ -26,6 +26,21 @@ struct OperationCommand: Hashable, Sendable {
 
   var namesServer: Bool { command.line.contains("${server}") }
 
+  /// Test runners end with a count, and name the failures before it.
+  private static func reason(ofFailedTest output: [String]) -> String {
+    let lines = output.map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }.filter {
+      !$0.isEmpty
+    }
+    // Go has the message in the next line.
+    if let place = lines.firstIndex(where: { $0.hasPrefix("--- FAIL") }) {
+      return lines[place...].prefix(2).joined(separator: " ")
+    }
+    guard let summary = lines.first(where: { $0.hasPrefix("FAILED ") }) else { return lines.last ?? "" }
+    // pytest cuts its summary at the width of a terminal.
+    guard let message = lines.first(where: { $0.hasPrefix("E ") }) else { return summary }
+    return "\(summary.split(separator: " - ")[0]) -\(message.dropFirst())"
+  }
+
   /// - Parameter readsLists: whether a `get` returns a list or a set.
   func outcome(of operation: Operation, _ end: ProcessEnd, _ output: [String], _ errors: [String], readsLists: Bool)
     throws
@@ -34,10 +49,8 @@ struct OperationCommand: Hashable, Sendable {
     let text = output.joined(separator: "\n")
     let all = (output + errors).joined(separator: "\n")
     if operation.function == .test {
-      // Test runners end with a count, and name the failures before it.
-      let lines = (output + errors).filter { !$0.allSatisfy(\.isWhitespace) }
-      let reason = lines.first { $0.hasPrefix("FAILED ") || $0.hasPrefix("--- FAIL") } ?? lines.last ?? ""
       guard end != .exited(0) else { return .ok() }
+      let reason = Self.reason(ofFailedTest: output + errors)
       throw ProcessFailure(violating: "test-passes", "failed a test with “\(reason.prefix(300))”: it \(end)")
     }
     if miss?.find(in: all) != nil { return operation.function == .get ? .ok(.null) : .mismatch }

@@ -176,7 +176,7 @@ final class ServerNode: HostRole {
 
   private func kept(_ setup: ServerCommand, on host: MachineHost) -> KeptSetup? {
     // A disk that replaces another one must not get the same random identifiers.
-    guard settings.reusesSetup, !host.hasEverBeenSetUp, let image = host.image, image.sharedFolders.isEmpty,
+    guard settings.reusesSetup, !host.hasEverBeenSetUp, let image = host.image, image.volumePaths.isEmpty,
       host.life.template == nil
     else { return nil }
     let order = KeptSetup.Order(

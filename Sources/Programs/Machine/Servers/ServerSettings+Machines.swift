@@ -58,6 +58,32 @@ extension ServerSettings {
     }
   }
 
+  /// What the images and the volumes ask for in vain.
+  package var imageNotes: [String] {
+    var owners: [String: [String]] = [:]
+    for (node, name) in nodes.enumerated() {
+      guard case let program = program(of: node), let files = try? machine(for: program).container,
+        let image = files.image
+      else { continue }
+      var notes = files.unprotected.filter { !mounts.contains($0) }.map {
+        "programs can write in their copy of \($0), although it is read-only"
+      }
+      if program.health == nil, !image.healthTest.isEmpty {
+        let test = Spelling.list(image.healthTest.map(Spelling.quoted))
+        notes.append(
+          "the HEALTHCHECK of the image has no effect; a Compose file can have it as `healthcheck: {test: \(test)}`"
+        )
+      }
+      if !["TERM", "15"].contains(image.stopSignal.trimmingPrefix("SIG")) {
+        notes.append(
+          "the STOPSIGNAL \(quoted(image.stopSignal)) of the image has no effect; the fault `stop` has the key `signal`"
+        )
+      }
+      for note in notes { owners[note, default: []].append(name) }
+    }
+    return owners.map { "\($1.joined(separator: ", ")): \($0)" }.sorted()
+  }
+
   /// It brings the images into the cache.
   package var obstacle: String? {
     if let reason = VirtualMachine.isolationObstacle {

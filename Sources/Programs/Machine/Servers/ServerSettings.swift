@@ -223,11 +223,9 @@ extension ServerSettings: ProcessSettings {
       return ([name] + Set(others).subtracting([name]).sorted()).map { (name: $0, ip: cluster.ip(of: index)) }
     }
     let template = TemplateRun((try? templates()) ?? [], in: scenario, seed: seed)
-    let volumes = SharedVolumes()
     let hosts = cluster.names.enumerated().map { index, name in
       let kind = MachineHost.Kind.isolated { program in
         var image = try machine(for: program, named: name, hosts: addresses)
-        image.sharedFolders = image.container.map(volumes.folders) ?? [:]
         image.runsTemplates = template != nil
         return image
       }

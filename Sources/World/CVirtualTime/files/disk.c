@@ -4,13 +4,17 @@
 #if IS_SUPPORTED
 #include <sys/mman.h>
 
+static bool is_shared(const vt_machine *machine, dev_t device) { return has_device(&machine->shared_devices, device); }
+bool is_disk_device(const vt_machine *machine, dev_t device) { return device == machine->disk_device || is_shared(machine, device); }
+
 bool is_on_disk(const vt_machine *machine, const open_file *file) {
-  if (machine->network) return file->status.st_dev == machine->disk_device;
+  if (machine->network) return is_disk_device(machine, file->status.st_dev);
   char path[PATH_MAX + 1];
   return !strncmp(strcat(path_of(file->copy, path), "/"), machine->folder, strlen(machine->folder));
 }
 
-void report_change(vt_machine *machine, vt_change change) {
+void report_change(vt_machine *machine, dev_t device, vt_change change) {
+  change.is_shared = is_shared(machine, device);
   if (machine->interest.changes) machine->observer.take_change(machine->observer.context, &change);
 }
 
@@ -46,7 +50,8 @@ static int64_t start_of_write(const open_file *file, int64_t offset, size_t coun
 }
 
 static void report_write(vt_machine *machine, const open_file *file, int64_t start, const void *bytes, size_t count) {
-  report_change(machine, (vt_change){VT_WRITTEN, file->status.st_ino, .offset = start, .bytes = bytes, .count = count});
+  vt_change change = {VT_WRITTEN, file->status.st_ino, .offset = start, .bytes = bytes, .count = count};
+  report_change(machine, file->status.st_dev, change);
 }
 
 /// Reports the first bytes of the thread's buffers.
@@ -105,7 +110,8 @@ int64_t write_for(thread *self, const open_file *file, const void *bytes, size_t
 
 void note_size(vt_machine *machine, const open_file *file, int64_t size) {
   touch(machine, file->inode, MODIFIED | CHANGED);
-  if (is_reported(machine, file)) report_change(machine, (vt_change){VT_RESIZED, file->status.st_ino, .offset = size});
+  if (!is_reported(machine, file)) return;
+  report_change(machine, file->status.st_dev, (vt_change){VT_RESIZED, file->status.st_ino, .offset = size});
 }
 
 static int64_t resize(thread *self, const open_file *file, int64_t size) {
@@ -138,7 +144,7 @@ HANDLER(fallocate, int descriptor, int mode, off_t offset, off_t size) {
   if (result) return result;
   touch(machine, file.inode, MODIFIED | CHANGED);
   if (punches && is_reported(machine, &file)) {
-    report_change(machine, (vt_change){VT_ZEROED, file.status.st_ino, .offset = offset, .count = size});
+    report_change(machine, file.status.st_dev, (vt_change){VT_ZEROED, file.status.st_ino, .offset = offset, .count = size});
   }
   if (mode || offset + size <= file.status.st_size) return 0;
   // Servers reserve hundreds of megabytes for their logs. A hole reads the same, and needs no memory.
@@ -152,7 +158,7 @@ HANDLER(fallocate, int descriptor, int mode, off_t offset, off_t size) {
 static void note_shared_mapping(thread *self, const open_file *file, int protection) {
   // The mapping can be made writable later.
   if ((fcntl(file->copy, F_GETFL) & O_ACCMODE) != O_RDWR || !is_on_disk(self->machine, file)) return;
-  report_change(self->machine, (vt_change){VT_MAPPED, file->status.st_ino, .descriptor = file->copy});
+  report_change(self->machine, file->status.st_dev, (vt_change){VT_MAPPED, file->status.st_ino, .descriptor = file->copy});
   if (protection & PROT_WRITE) note_approximation(self, "Writes to a mapped file do not change its times before msync.");
 }
 
@@ -175,6 +181,10 @@ HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descr
 
 // MARK: Syncs
 
+static vt_change sync_of(const vt_machine *machine, const open_file *file) {
+  return (vt_change){.inode = file->status.st_ino, .is_shared = is_shared(machine, file->status.st_dev)};
+}
+
 /// The change says what is to be durable.
 static pending_sync *add_sync(vt_machine *machine, vt_change change, void *owner, void (*finish)(pending_sync *)) {
   pending_sync **link = &machine->syncs, *new = allocate(sizeof *new);
@@ -187,7 +197,7 @@ static pending_sync *add_sync(vt_machine *machine, vt_change change, void *owner
 }
 
 pending_sync *request_sync(vt_machine *machine, const open_file *file, void *owner, void (*finish)(pending_sync *)) {
-  return is_on_disk(machine, file) ? add_sync(machine, (vt_change){.inode = file->status.st_ino}, owner, finish) : NULL;
+  return is_on_disk(machine, file) ? add_sync(machine, sync_of(machine, file), owner, finish) : NULL;
 }
 
 static void remove_sync(pending_sync **link) {
@@ -228,10 +238,7 @@ static int64_t await(thread *self, vt_change change, inode *folder, int64_t faul
 /// A program that syncs a file has data in it, and its user expects that faults of the disk reach that.
 static bool can_sync(thread *self, const open_file *file) {
   const vt_machine *machine = self->machine;
-  dev_t device = file->status.st_dev;
-  if (S_ISREG(file->status.st_mode) && has_device(&machine->shared_devices, device)) {
-    note_approximation(self, VT_SYNC_BESIDE_DISK "a volume that nodes share.");
-  } else if (S_ISREG(file->status.st_mode) && has_device(&machine->overlay_devices, device)) {
+  if (S_ISREG(file->status.st_mode) && has_device(&machine->overlay_devices, file->status.st_dev)) {
     char path[PATH_MAX];
     *(strrchr(path_of(file->copy, path), '/') ?: path) = 0;
     note_approximation(self, VT_SYNC_BESIDE_DISK "%.100s, which is in no volume.", path);
@@ -244,7 +251,7 @@ int64_t wait_for_sync(thread *self, const open_file *file, int64_t result) {
   // The thread cannot be halted before this sync without writing again. The place after the write stands for that one.
   end_action(self);
   self->call.is_announced = true;
-  return await(self, (vt_change){.inode = file->status.st_ino}, NULL, begin_file_action(self, VT_AT_SYNC, file), result);
+  return await(self, sync_of(self->machine, file), NULL, begin_file_action(self, VT_AT_SYNC, file), result);
 }
 
 static int64_t sync_file(thread *self, int descriptor, bool is_data_only) {
@@ -252,9 +259,10 @@ static int64_t sync_file(thread *self, int descriptor, bool is_data_only) {
   if (file.error || (!S_ISREG(file.status.st_mode) && !S_ISDIR(file.status.st_mode))) return file.error ?: -EINVAL;
   if (!can_sync(self, &file)) return 0;
   inode *folder = S_ISDIR(file.status.st_mode) ? file.inode : NULL;
-  // The disk has nothing to do.
-  if (folder && folder->changes == folder->synced_changes) return 0;
-  vt_change change = {.inode = file.status.st_ino, .is_data_only = is_data_only};
+  vt_change change = sync_of(self->machine, &file);
+  change.is_data_only = is_data_only;
+  // The disk has nothing to do, unless another machine has changed the folder.
+  if (folder && folder->changes == folder->synced_changes && !change.is_shared) return 0;
   return await(self, change, folder, begin_file_action(self, VT_AT_SYNC, &file), 0);
 }
 
@@ -271,9 +279,9 @@ HANDLER(msync, pointer address, size_t size, int flags) {
   if (!(flags & MS_SYNC) || flags & ~(MS_SYNC | MS_INVALIDATE) || address % PAGE_SIZE) return NATIVE;
   char path[PATH_MAX];
   shared_place place = find_shared_place(self->process, address, path);
-  if (!place.device || (machine->network && place.device != machine->disk_device)) return NATIVE;
+  if (!place.device || (machine->network && !is_disk_device(machine, place.device))) return NATIVE;
   touch(machine, find_inode(machine, place.device, place.inode), MODIFIED | CHANGED);
-  vt_change change = {.inode = place.inode, .is_data_only = true};
+  vt_change change = {.inode = place.inode, .is_data_only = true, .is_shared = is_shared(machine, place.device)};
   return await(self, change, NULL, begin_action(self, VT_AT_SYNC, path, NULL), 0);
 }
 

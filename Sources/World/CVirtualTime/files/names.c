@@ -117,7 +117,7 @@ static void note_new_file(thread *self, const entry *new) {
   touch(self->machine, find_inode(self->machine, status.st_dev, status.st_ino), ACCESSED | MODIFIED | CHANGED | BORN);
   ssize_t length = S_ISLNK(status.st_mode) ? readlinkat(file, "", target, sizeof target) : 0;
   vt_change change = {VT_CREATED, status.st_ino, name_of(new), .mode = status.st_mode, .bytes = target, .count = MAX(length, 0)};
-  if (new->is_on_disk) report_change(self->machine, change);
+  if (new->is_on_disk) report_change(self->machine, status.st_dev, change);
 }
 
 /// Carries out a call that creates an entry. It is a place unless it is going to fail.
@@ -140,7 +140,8 @@ static int64_t add_link(thread *self, file_name file) {
   if (result) return result;
   find_entry(self, file, &new);
   touch_entry(self->machine, &new);
-  if (new.is_on_disk && new.file) report_change(self->machine, (vt_change){VT_LINKED, new.file->number, name_of(&new)});
+  if (!new.is_on_disk || !new.file) return 0;
+  report_change(self->machine, new.file->device, (vt_change){VT_LINKED, new.file->number, name_of(&new)});
   return 0;
 }
 
@@ -150,7 +151,7 @@ static int64_t remove_name(thread *self, file_name file) {
   int64_t result = (old.is_on_disk && old.file ? begin_action(self, VT_AT_REMOVE, old.path, NULL) : 0) ?: perform(self);
   if (result) return result;
   touch_entry(self->machine, &old);
-  if (old.is_on_disk) report_change(self->machine, (vt_change){VT_REMOVED, .name = name_of(&old)});
+  if (old.is_on_disk) report_change(self->machine, old.folder->device, (vt_change){VT_REMOVED, .name = name_of(&old)});
   return 0;
 }
 
@@ -164,7 +165,7 @@ static int64_t change_name(thread *self, file_name from, file_name to, bool exch
   touch_entry(self->machine, &old);
   touch_entry(self->machine, &new);
   vt_change change = {exchanges ? VT_EXCHANGED : VT_RENAMED, .name = name_of(&old), .other_name = name_of(&new)};
-  if (is_on_disk) report_change(self->machine, change);
+  if (is_on_disk) report_change(self->machine, (old.folder ?: new.folder)->device, change);
   return 0;
 }
 
@@ -182,8 +183,8 @@ static int64_t change_attributes(thread *self, file_name file) {
   int64_t result = perform(self);
   inode *changed = result ? NULL : look_up(self, file, &status);
   touch(machine, changed, CHANGED);
-  if (changed && changed->device == machine->disk_device) {
-    report_change(machine, (vt_change){VT_MODE_CHANGED, changed->number, .mode = status.st_mode});
+  if (changed && is_disk_device(machine, changed->device)) {
+    report_change(machine, changed->device, (vt_change){VT_MODE_CHANGED, changed->number, .mode = status.st_mode});
   }
   return result;
 }
@@ -343,7 +344,8 @@ static void note_opened_file(thread *self, const open_file *opened, bool is_unna
   }
   touch(self->machine, opened->inode, ACCESSED | MODIFIED | CHANGED | BORN);
   if (is_on_disk(self->machine, opened)) {
-    report_change(self->machine, (vt_change){VT_CREATED, opened->status.st_ino, .mode = opened->status.st_mode});
+    vt_change change = {VT_CREATED, opened->status.st_ino, .mode = opened->status.st_mode};
+    report_change(self->machine, opened->status.st_dev, change);
   }
 }
 

@@ -123,6 +123,8 @@ typedef struct {
   uint64_t sync;
   bool is_data_only;
   int error;
+  /// Whether the inodes are those of a VT_SHARED.
+  bool is_shared;
 } vt_change;
 
 // MARK: Places
@@ -223,13 +225,13 @@ typedef enum {
   VT_LIBRARY,
   /// A real folder of a container image. What programs change in it stays in memory.
   VT_OVERLAY,
-  /// A real folder that programs can change, and that other machines have too.
+  /// A real folder that programs can change, and that other machines have too. It belongs to the disk.
   VT_SHARED,
 } vt_entry_kind;
 #define VT_LIBRARY_PATH "/.libvoidstar.so"
 /// The real user and group of the programs if the host is root.
 #define VT_NOBODY 65534
-/// The beginning of the approximation for a sync in a VT_OVERLAY or a VT_SHARED.
+/// The beginning of the approximation for a sync in a VT_OVERLAY.
 #define VT_SYNC_BESIDE_DISK "A loss of power spares the files in "
 
 /// A part of the file system of an isolated machine. The root of that file system is the machine's disk.

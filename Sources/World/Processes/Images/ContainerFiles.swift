@@ -50,12 +50,16 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
 
   /// nil in a probe of the system.
   package private(set) var image: ContainerImage?
-  /// A folder comes before what is in it. The content of a shared volume is its source.
+  /// A folder comes before what is in it. `RunVolumes` has the real paths of shared and read-only volumes.
   private(set) var entries: [(kind: vt_entry_kind, path: String, content: String)] = []
   /// What an empty disk gets.
   private(set) var copies: [NodeFolder.SavedFile] = []
   /// The same for each shared volume, by its source.
   private(set) var sharedCopies: [String: [NodeFolder.SavedFile]] = [:]
+  /// The same for each read-only volume, by its path. It is a file or a folder with the name `copy`.
+  private(set) var readOnlyCopies: [String: [NodeFolder.SavedFile]] = [:]
+  /// The paths of read-only volumes in which programs can write all the same.
+  package private(set) var unprotected: [String] = []
   /// By their paths without links.
   private(set) var volumes: [String: Volume] = [:]
   private var temporary: Set<String> = []
@@ -122,6 +126,11 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
 
   private func hasVolume(below path: String) -> Bool { volumes.keys.contains { $0 != path && $0.isWithin(path) } }
 
+  /// Whether the machine needs nothing of its own at the path or below it.
+  private func canMount(at path: String) -> Bool {
+    addedNames(in: path).isEmpty && !Self.usualFolders.contains(path)
+  }
+
   // MARK: Placing
 
   /// - Parameter real: nil if only the folders for volumes are there.
@@ -143,18 +152,23 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
       }
       guard let own, !temporary.contains(path) else { return entries.append((VT_TEMPORARY, path, "")) }
       sharedCopies[own.source] = isFolder ? Array(try copy(real, to: "").dropFirst()) : []
-      return entries.append((own.isReadOnly ? VT_MOUNT : VT_SHARED, path, own.source))
+      return entries.append((own.isReadOnly ? VT_MOUNT : VT_SHARED, path, ""))
+    }
+    // Programs may have no right to read the real files, so the mount is that of a copy.
+    if own?.isReadOnly == true, status != nil, canMount(at: path), Self.isSmall(real) {
+      readOnlyCopies[path] = try copy(real, to: "copy")
+      return entries.append((VT_MOUNT, path, ""))
     }
     if needed.contains(path), own?.isReal != true || status?.isFile != true {
+      if own?.isReadOnly == true { unprotected.append(path) }
       entries.append((VT_FOLDER, path, ""))
       copies.append(.init(path, mode: isFolder ? (status?.st_mode ?? 0) | 0o700 : S_IFDIR | 0o755, SparseBytes()))
       return try placeEntries(of: isFolder ? real : nil, at: path, in: volume)
     }
-    guard addedNames(in: path).isEmpty, !Self.usualFolders.contains(path) else {
+    guard canMount(at: path) else {
       throw ProcessError(description: "the volume at \(path) is the file \(real); expected a folder")
     }
-    var budget = Budget()
-    if volume?.isReadOnly == false || Self.fits(real, &budget) { return copies += try copy(real, to: path) }
+    if volume?.isReadOnly == false || Self.isSmall(real) { return copies += try copy(real, to: path) }
     entries.append((isFolder && volume == nil ? VT_OVERLAY : VT_MOUNT, path, real))
   }
 
@@ -165,6 +179,11 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
         && (name != "results"
           || !["runs", "hunts", "sweeps"].contains { CommandWords.exists("\(real)/results/\($0)") })
     }
+  }
+
+  private static func isSmall(_ real: String) -> Bool {
+    var budget = Budget()
+    return fits(real, &budget)
   }
 
   private static func fits(_ real: String, _ budget: inout Budget) -> Bool {
@@ -201,26 +220,5 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     }
     defer { close(file) }
     return [.init(path, mode: status.st_mode & ~0o6000, NodeFolder.content(of: file))]
-  }
-}
-
-/// The real folders of the volumes that the machines of one run share.
-package final class SharedVolumes {
-  /// A file system in memory gives no inode twice, so that what programs see does not depend on other runs.
-  private lazy var run = RunFolder(in: "/dev/shm")
-  private var folders: [String: NodeFolder] = [:]
-
-  package init() {}
-
-  /// Returns the real paths by their sources. An empty volume gets the files that the image has in its place.
-  package func folders(for files: ContainerFiles) -> [String: String] {
-    for (source, copies) in files.sharedCopies.sorted(by: { $0.key < $1.key }) {
-      let folder = folders[source] ?? run.folder(for: "\(folders.count)")
-      folders[source] = folder
-      guard FileTree.names(in: folder.path).isEmpty else { continue }
-      if geteuid() == 0 { chown(folder.path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
-      folder.restore(copies)
-    }
-    return folders.mapValues(\.path)
   }
 }

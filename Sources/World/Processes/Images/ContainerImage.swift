@@ -25,6 +25,9 @@ package struct ContainerImage: Hashable, Sendable {
   package let user: String
   package let folder: String
   package let volumes: [String]
+  /// `CMD` or `CMD-SHELL` with its words; empty if it has no health check.
+  package let healthTest: [String]
+  package let stopSignal: String
 
   /// Fetches and unpacks the image unless the cache has it.
   ///
@@ -55,6 +58,10 @@ package struct ContainerImage: Hashable, Sendable {
     user = settings?["User"]?.text ?? ""
     folder = "/" + (settings?["WorkingDir"]?.text ?? "").trimmingPrefix("/")
     volumes = settings?["Volumes"]?.map?.keys.sorted() ?? []
+    stopSignal = settings?["StopSignal"]?.text ?? "SIGTERM"
+    let original = try? Value(json: [UInt8](Data(contentsOf: place.appending(path: "original.json"))))
+    let test = original?["config"]?["Healthcheck"]?["Test"]?.list?.compactMap(\.text) ?? []
+    healthTest = test.first == "NONE" ? [] : test
   }
 
   /// - Parameter name: `user` or `user:group`, each a name or a number; empty for root.

@@ -6,7 +6,7 @@ import Foundation
 
 /// Brings one image into the cache, with skopeo and umoci.
 ///
-///     images/DIGEST/     config.json and rootfs; it appears in one step, and never changes
+///     images/DIGEST/     config.json, original.json and rootfs; it appears in one step, and never changes
 ///     sources/NAME       a link to the config.json of the image that this source had when it was last used
 ///     stamps/NAME        what the source looked like then
 ///     work/              belongs to whoever holds the lock on the cache
@@ -91,7 +91,7 @@ package struct ImageCache {
     func json(_ path: String) throws -> Value {
       try Value(json: [UInt8](Data(contentsOf: URL(fileURLWithPath: path))))
     }
-    try fetch()
+    let original = try fetch()
     let manifest = try json(blob(json("\(work)/layout/index.json")["manifests"]?.list?.first))
     let configuration = try json(blob(manifest["config"]))
     let platform = ["os", "architecture"].map { configuration[$0]?.text ?? "" }.joined(separator: "/")
@@ -107,12 +107,14 @@ package struct ImageCache {
           description: "a layer has the path \(quoted(String(path))), which points outside of its root")
       }
       try makeFolder("\(work)/bundle")
+      try original.write(toFile: "\(work)/bundle/original.json", atomically: false, encoding: .utf8)
       _ = try tool(
         "umoci", "raw", "unpack", "--rootless", "--image", "\(work)/layout:image", "\(work)/bundle/rootfs")
     }
   }
 
-  private func fetch() throws {
+  /// Returns the configuration as the source has it. The format of OCI has no place for Docker's health check.
+  private func fetch() throws -> String {
     var address = kind == .layout ? "oci:\(source)" : "docker://\(source)"
     if kind == .engine {
       _ = try tool("docker", "save", "--output", "\(work)/saved", "--", source)
@@ -135,6 +137,8 @@ package struct ImageCache {
       "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", compression,
       address,
       "oci:\(work)/layout:image")
+    return try tool(
+      "skopeo", "--tmpdir", work, "inspect", "--config", "--raw", "--tls-verify=\(!isLoopback)", address)
   }
 
   /// Returns the digest.
