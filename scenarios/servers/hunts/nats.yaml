@@ -22,7 +22,8 @@ workload: {type: register, clients: 3, keys: 4, think: 300ms, start: 10s, stop: 
 expect: [safety, linearizable]
 sweep:
   vary:
-    hunt:
-      - {actions: [{upgrade: {nodes: all}}]}
-      - {nodes: minority}
-      - {with: [damage], without: [power]}
+    # A register that is written again hides the loss of its earlier value.
+    hunt+workload.keys+workload.mix:
+      - [{actions: [{upgrade: {nodes: all}}]}, 4, {get: 50%, put: 25%, cas: 25%}]
+      - [{nodes: minority}, 40, {get: 30%, put: 70%}]
+      - [{with: [damage], without: [power]}, 40, {get: 30%, put: 70%}]

@@ -33,5 +33,5 @@ sweep:
     disks+hunt.with+workload+expect:
       - [{filesystem: ext4}, [io_error], &register {type: register, clients: 2, keys: 8, think: 50ms}, &all [safety, linearizable, {recovers: {within: 2s}}]]
       - [{filesystem: posix}, [io_error], *register, *all]
-      - [{budget: unlimited}, [damage], *register, [safety, linearizable]]
+      - [{budget: unlimited}, [damage], {type: set-full, clients: 2, think: 50ms}, [safety]]
       - [{}, [io_error], {type: lock, clients: 3, think: 100ms}, [safety]]

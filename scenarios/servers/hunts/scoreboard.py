@@ -2,7 +2,7 @@
 """Makes the tables of results/bugs.md.
 
 `scenarios` runs the short scenario of each bug, which must fail, and its control, which must not. `hunts` measures the CPU time
-after which blind hunts have met each bug. Both take the names of systems, and otherwise use all.
+after which blind hunts have met each bug. Both take the names of systems or bugs, and otherwise use all.
 """
 
 import argparse
@@ -75,7 +75,7 @@ SYSTEMS = [
     System("redis", ("hunts/redis",), [
         Bug("redis-10924", f"{REDIS}/pull/10924", "WRONGPASS", control=("7.2.11", version("/opt/redis-7.2.11"))),
         Bug("redis-14058", f"{REDIS}/pull/14058", "Bad file format", [1], EXT4),
-        Bug("redis-3730", f"{REDIS}/issues/3730", "missed linearizable", [2]),
+        Bug("redis-3730", f"{REDIS}/issues/3730", "missed linearizable|no-element-is", [2]),
         Bug("redis-lock", "https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html", "one-holder", control=FENCED),
     ]),
     System("redis-sentinel", ("redis-steady",), [
@@ -192,14 +192,14 @@ def median(bug, hunts):
 
 
 def measure(system, mode):
-    """Returns the hunts. Their time doubles until the median of each bug is known, for which not all of them have to find it."""
-    bugs, seconds = [bug for bug in system.bugs if bug.points], 240
+    """Returns the hunts. Their time grows until the median of each bug is known, for which not all of them have to find it."""
+    bugs, seconds = [bug for bug in system.bugs if bug.points], 60
     while True:
         hunts = [hunt(system, mode, seed + 1, min(seconds, arguments.seconds), bugs) for seed in range(arguments.hunts)]
         bugs = [bug for bug in bugs if median(bug, hunts)[1].startswith(">")]
         if not bugs or seconds >= arguments.seconds:
             return hunts
-        seconds *= 2
+        seconds *= 1.3
 
 
 def print_hunts(pool, systems):
@@ -234,8 +234,10 @@ parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
 parser.add_argument("--out", type=pathlib.Path, default="results/hunts/scoreboard", help="remove it after a change of the program")
 parser.add_argument("--jobs", type=int, default=os.cpu_count())
 arguments = parser.parse_args()
-chosen = [system for system in SYSTEMS if system.name in arguments.systems or not arguments.systems]
-if len(chosen) < len(set(arguments.systems)):
-    parser.error("a system has one of the names that --help lists")
+names = set(arguments.systems) or {system.name for system in SYSTEMS}
+if unknown := names - {each.name for system in SYSTEMS for each in [system, *system.bugs]}:
+    parser.error(f"found {min(unknown)}; expected a system that --help lists, or a bug of results/bugs.md")
+chosen = [system._replace(bugs=[bug for bug in system.bugs if names & {system.name, bug.name}]) for system in SYSTEMS]
+chosen = [system for system in chosen if system.bugs]
 with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as workers:
     (print_hunts if arguments.table == "hunts" else print_scenarios)(workers, chosen)

@@ -52,7 +52,7 @@ extension HuntFaults {
     var fault = faults[index]
     guard fault.length > .zero else { return }
     // The scenario has chosen the lengths of its own actions, and its program need not survive others.
-    if let action = point.plan.actions.first(where: { point.text(of: $0) == fault.action }) {
+    if let action = point.action(of: fault) {
       return add(.action(action), on: fault.subject, at: max(time, fault.ends))
     }
     if repeats {
@@ -81,6 +81,11 @@ extension HuntFaults {
     case (.callError, let place?, _) where place.contains("path:"):
       let calls = place.replacing("after:", with: "calls:", maxReplacements: 1)
       append("io_error: {nodes: \(subject), \(calls)}", on: subject, at: start, for: length / 50)
+      // An operator repeats an action that has failed, and trusts its success.
+      if let action = faults.compactMap(point.action(of:)).last {
+        start = start + length / 4
+        add(.action(action), on: subject, at: start)
+      }
       return reveal(.callError, on: subject, after: start)
     case (.power, _, _) where site.kind == .unsynced:
       let hosts = draws.happens(onceIn: 3) ? subject : Spelling.list(victims)

@@ -52,6 +52,8 @@ package struct HuntPoint: Sendable {
     action.action.fault.written(context).map { "\($0.key): \($0.value)" }.joined(separator: ", ")
   }
 
+  func action(of fault: Trial.Fault) -> PlannedFault.Branch? { plan.actions.first { text(of: $0) == fault.action } }
+
   /// Clients have some time before the first fault, and the cluster has the time that it is given to recover after the last one.
   private static func window(of scenario: Scenario) -> Range<Nanoseconds> {
     let work = scenario.operationWindow ?? .zero..<(.zero + scenario.duration)
