@@ -10,7 +10,6 @@ let settings: [SwiftSetting] =
 let commit = Context.environment["FAULTLINE_COMMIT"].flatMap { $0.isEmpty ? nil : $0 }
 
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
-let grdb = Target.Dependency.product(name: "GRDB", package: "GRDB.swift")
 let arguments = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
 
 /// A product that is fetched and built only if the trait `Live` is enabled.
@@ -76,6 +75,8 @@ func tests(
 let base: [Target] = [
   .systemLibrary(name: module("CPrefetch"), path: "Sources/Base/CPrefetch"),
   .systemLibrary(name: module("CZlib"), path: "Sources/Base/CZlib", providers: [.apt(["zlib1g-dev"])]),
+  .systemLibrary(name: module("CSQLite"), path: "Sources/Base/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
+  target("Base/SQL", "CSQLite"),
   target("Base/Primitives", "CPrefetch"),
   target("Base/Compression", "CZlib"),
   target("Base/Telemetry", "Primitives"),
@@ -141,7 +142,7 @@ let experiments: [Target] = [
     "Experiments/Pages", "Reports",
     embeds: ["run", "axis", "timeline", "spacetime", "look", "order", "topology", "page"].map { "Page/\($0).js" }
       + ["Page/page.css"]),
-  target("Experiments/Results", "Reports Pages", [grdb]),
+  target("Experiments/Results", "SQL Reports Pages"),
   target("Experiments/Observability", "Experiments Reports Results"),
 ]
 
@@ -153,9 +154,9 @@ let liveClusters: [Target] = [
     name: module("LiveProtocol"), dependencies: [live("SwiftProtobuf", "swift-protobuf")],
     path: "Sources/Live/LiveProtocol"),
   target(
-    "Live/Live", "Observability LiveHost LiveProtocol Identity Certificates",
+    "Live/Live", "SQL Observability LiveHost LiveProtocol Identity Certificates",
     [
-      grdb, live("X509", "swift-certificates"), live("NIOPosix", "swift-nio"), live("NIOSSL", "swift-nio-ssl"),
+      live("X509", "swift-certificates"), live("NIOPosix", "swift-nio"), live("NIOSSL", "swift-nio-ssl"),
       live("GRPCCore", "grpc-swift-2"), live("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport"),
       live("Hummingbird", "hummingbird"), live("HummingbirdHTTP2", "hummingbird"),
       live("AsyncHTTPClient", "async-http-client"),
@@ -214,7 +215,7 @@ let allTests: [Target] = [
   tests("Experiments/Telemetry", "TestSupport Observability"),
   tests("Experiments/Reports", "Reports"),
   tests("Experiments/Pages", "Pages Mutants"),
-  tests("Experiments/Results", "Results", [grdb]),
+  tests("Experiments/Results", "SQL Results"),
   tests("Live/LiveHost", "TestSupport LiveHost", exclude: ["Corpus"]),
   tests("Library/Faultline", "Faultline Testing", simulates: true),
   // Runs the built programs.
@@ -243,7 +244,6 @@ let package = Package(
   dependencies: [
     .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-    .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
     // Only for the trait `Certificates`
     .package(url: "https://github.com/apple/swift-certificates", from: "1.21.1"),
     .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.1"),

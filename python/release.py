@@ -30,7 +30,7 @@ def copy_notices(folder):
     """Copies the licences of all that is linked into the program."""
     checkouts, documents = HOME / ".build/checkouts", pathlib.Path("/usr/share/doc")
     toolchain = pathlib.Path(re.search(r'"runtimeResourcePath": "(.*)"', output("swiftc", "-print-target-info"))[1]).parents[1]
-    sources = {name: next((checkouts / name).glob("LICENSE*")) for name in ["Yams", "swift-argument-parser", "GRDB.swift"]}
+    sources = {name: next((checkouts / name).glob("LICENSE*")) for name in ["Yams", "swift-argument-parser"]}
     sources["swift-and-foundation"] = toolchain / "share/swift/LICENSE.txt"
     # Yams has a copy of LibYAML, and Foundation one of ICU, without their notices.
     packages = {"sqlite": "libsqlite3-dev", "zlib": "zlib1g-dev", "libstdc++": "libstdc++6", "libyaml": "libyaml-0-2", "icu": "libicu-dev"}

@@ -1,5 +1,5 @@
 import FaultlineOutcomes
-import GRDB
+import FaultlineSQL
 
 /// Compares two result sets seed by seed. A seed makes the same random choices in both, so that differences are caused
 /// by what was changed.
@@ -111,7 +111,7 @@ package enum Comparison {
   ) throws(ResultError) -> [(seed: Int64, verdict: Verdict, sentence: String)] {
     try side.set.read { database in
       let runs = PointRuns(database: database, set: side.id, point: side.point)
-      return try Array(runs.select("seed, verdict, sentence", "ORDER BY seed").map { ($0[0], $0[1], $0[2] ?? "") })
+      return try runs.select("seed, verdict, sentence", "ORDER BY seed") { ($0[0], try $0.verdict(1), $0[2]) }
     }
   }
 

@@ -1,5 +1,5 @@
 import FaultlineOutcomes
-import GRDB
+import FaultlineSQL
 
 /// The runs at one point of a set, in an open database.
 struct PointRuns {
@@ -10,11 +10,13 @@ struct PointRuns {
   /// - Parameters:
   ///   - table: a table with rows that belong to runs.
   ///   - rest: the clauses after `WHERE`.
-  func select(_ columns: String, joining table: String? = nil, _ rest: String) throws -> RowCursor {
+  @discardableResult
+  func select<Value>(_ columns: String, joining table: String? = nil, _ rest: String, _ read: (Row) throws -> Value)
+    throws -> [Value]
+  {
     let join = table.map { " JOIN \($0) ON run = id" } ?? ""
-    return try Row.fetchCursor(
-      database, sql: "SELECT \(columns) FROM runs\(join) WHERE set_id = ? AND point = ? \(rest)",
-      arguments: [set, point])
+    return try database.map(
+      "SELECT \(columns) FROM runs\(join) WHERE set_id = ? AND point = ? \(rest)", [set, point], read)
   }
 
   // MARK: Measures
@@ -32,11 +34,10 @@ struct PointRuns {
   func observations() throws -> [(name: String, observed: Observed)] {
     var observed: [String: Observed] = [:]
     let columns = "seed, name, unit, count, \(ResultSchema.statistics)"
-    let rows = try select(columns, joining: "measures", "ORDER BY seed")
-    while let row = try rows.next() {
+    try select(columns, joining: "measures", "ORDER BY seed") { row in
       let name: String = row[1]
       let count: Int64 = row[3]
-      guard count > 0 else { continue }
+      guard count > 0 else { return }
       observed[name, default: Observed()].seeds.append(row[0])
       observed[name]!.unit = row[2]
       if count > 1 { observed[name]!.isDistribution = true }
@@ -69,24 +70,24 @@ struct PointRuns {
   func expectations() throws -> [SweepSummary.Expectation] {
     let counts = ["held", "violated", "inconclusive"].map { "sum(expectations.verdict = '\($0)')" }
     let columns = "name, \(counts.joined(separator: ", "))"
-    let rows = try select(columns, joining: "expectations", "GROUP BY place, name ORDER BY place, name")
-    return try Array(
-      rows.map { row in
-        let (held, violated, inconclusive): (Int, Int, Int) = (row[1], row[2], row[3])
-        return SweepSummary.Expectation(
-          name: row[0], held: held, violated: violated, inconclusive: inconclusive,
-          violatedShare: .share(violated, of: held + violated))
-      })
+    return try select(columns, joining: "expectations", "GROUP BY place, name ORDER BY place, name") { row in
+      let (held, violated, inconclusive): (Int, Int, Int) = (row[1], row[2], row[3])
+      return SweepSummary.Expectation(
+        name: row[0], held: held, violated: violated, inconclusive: inconclusive,
+        violatedShare: .share(violated, of: held + violated))
+    }
   }
 
   func faults() throws -> [SweepSummary.Fault] {
     let columns = "name, sum(bit), count(*), max(timed)"
-    let rows = try select(columns, joining: "faults", "GROUP BY place, name ORDER BY place, name")
-    return try Array(rows.map { SweepSummary.Fault(name: $0[0], timed: $0[3], bit: $0[1], runs: $0[2]) })
+    return try select(columns, joining: "faults", "GROUP BY place, name ORDER BY place, name") {
+      SweepSummary.Fault(name: $0[0], timed: $0[3], bit: $0[1], runs: $0[2])
+    }
   }
 
   func marks(runs: Int) throws -> [SweepSummary.Mark] {
-    let rows = try select("name, sum(count > 0), sum(count)", joining: "marks", "GROUP BY name ORDER BY name")
-    return try Array(rows.map { SweepSummary.Mark(name: $0[0], seen: $0[1], runs: runs, times: $0[2]) })
+    return try select("name, sum(count > 0), sum(count)", joining: "marks", "GROUP BY name ORDER BY name") {
+      SweepSummary.Mark(name: $0[0], seen: $0[1], runs: runs, times: $0[2])
+    }
   }
 }

@@ -1,7 +1,14 @@
 import FaultlineOutcomes
-import GRDB
+import FaultlineSQL
 
-extension Verdict: DatabaseValueConvertible {}
+extension Row {
+  func verdict(_ column: Int) throws -> Verdict {
+    guard let verdict = Verdict(rawValue: self[column]) else {
+      throw DatabaseError(damage: "found an unknown verdict")
+    }
+    return verdict
+  }
+}
 
 /// The valid contents of each column. SQLite accepts a text in an integer column, and a file may come from an untrusted
 /// source. All contents are checked once, when a file is opened, so that code that reads rows can rely on their types
@@ -75,26 +82,25 @@ extension ResultSchema {
   /// Describes the first invalid value, or the first row that refers to a missing one. Returns nil if everything is
   /// valid.
   static func damage(in database: Database) throws -> String? {
+    let tables: [String] = try database.map("SELECT name FROM sqlite_master WHERE type = 'table'") { $0[0] }
     for (table, columns) in contents {
-      guard try database.tableExists(table) else { return "there is no table \(table); expected one" }
+      guard tables.contains(table) else { return "there is no table \(table); expected one" }
       let cases = columns.map { name, content in
         "WHEN NOT (\(content.condition(name))) THEN "
           + "'\(table).\(name) holds ' || substr(quote(\(name)), 1, 60) || '; expected \(content.expected)'"
       }
-      let found = try String.fetchOne(
-        database,
-        sql: """
-          SELECT damage FROM (SELECT CASE \(cases.joined(separator: "\n")) END AS damage FROM \(table))
-          WHERE damage IS NOT NULL LIMIT 1
-          """)
+      let found = try database.first(
+        String.self,
+        """
+        SELECT damage FROM (SELECT CASE \(cases.joined(separator: "\n")) END AS damage FROM \(table))
+        WHERE damage IS NOT NULL LIMIT 1
+        """)
       if let found { return found }
     }
     let gaps = "SELECT set_id FROM points GROUP BY set_id HAVING min(point) <> 0 OR max(point) <> count(*) - 1"
-    if try Int64.fetchOne(database, sql: gaps) != nil { return "points are missing; expected them numbered from 0" }
-    if let row = try Row.fetchOne(database, sql: "PRAGMA foreign_key_check") {
-      let (child, parent): (String?, String?) = (row[0], row[2])
-      return "a row of \(child ?? "") belongs to none of \(parent ?? ""); expected all rows that it needs"
-    }
-    return nil
+    if try database.first(Int64.self, gaps) != nil { return "points are missing; expected them numbered from 0" }
+    return try database.map("PRAGMA foreign_key_check") { row in
+      "a row of \(row[0] as String) belongs to none of \(row[2] as String); expected all rows that it needs"
+    }.first
   }
 }

@@ -1,5 +1,5 @@
 import FaultlineOutcomes
-import GRDB
+import FaultlineSQL
 
 /// The tables of a result set. `docs/sweeps.md` describes them.
 enum ResultSchema {
@@ -95,8 +95,8 @@ enum ResultSchema {
   }
 
   static func create(_ database: Database) throws {
-    try database.execute(sql: "PRAGMA application_id = \(applicationID)")
-    try database.execute(sql: "PRAGMA user_version = \(format)")
-    try database.execute(sql: tables)
+    try database.execute("PRAGMA application_id = \(applicationID)")
+    try database.execute("PRAGMA user_version = \(format)")
+    try database.execute(tables)
   }
 }

@@ -1,6 +1,6 @@
 import FaultlineOutcomes
+import FaultlineSQL
 import Foundation
-import GRDB
 
 /// Exports the tables as CSV for other tools: `runs.csv` with a line for each seed, `faults.csv`, `effects.csv`,
 /// `expectations.csv`, `marks.csv`, and `costs.csv` with the values that depend on the machine. For the same seeds, all
@@ -10,7 +10,7 @@ extension ResultSet {
   package func export(_ take: (String, [UInt8]) throws(ResultError) -> Void) throws(ResultError) {
     let sets = try sets()
     let columns = try read { database in
-      try Row.fetchAll(database, sql: "SELECT name, max(unit) FROM measures GROUP BY name ORDER BY name").map {
+      try database.map("SELECT name, max(unit) FROM measures GROUP BY name ORDER BY name") {
         Columns(name: $0[0], unit: $0[1])
       }
     }
@@ -65,28 +65,25 @@ extension ResultSet {
     // Names that differ in SQLite may be equal in Swift, which compares characters and not bytes.
     let places = Dictionary(columns.enumerated().map { ($0.element.name, $0.offset) }) { first, _ in first }
     try read { database in
-      let measures = try database.cachedStatement(
-        sql: "SELECT name, count, \(ResultSchema.statistics) FROM measures WHERE run = ? ORDER BY name")
-      let runs = try PointRuns(database: database, set: set, point: point)
-        .select((["seed"] + Self.facts + ["id"]).joined(separator: ", "), "ORDER BY seed")
-      while let run = try runs.next() {
-        var fields = key + (0..<7).map { Self.text(run[$0]) }
-        var figures = [[String]](
-          repeating: [String](repeating: "", count: Statistic.allCases.count + 1), count: columns.count)
-        let rows = try Row.fetchCursor(measures, arguments: [run[7] as Int64])
-        while let row = try rows.next() {
-          guard let place = places[row[0] as String] else { continue }
-          figures[place][0] = "\(row[1] as Int64)"
-          let unit = columns[place].unit
-          for (index, statistic) in Statistic.allCases.enumerated() {
-            // A mean may be a fraction even for counts.
-            let isWhole = unit == "ns" || unit == "1" && statistic != .mean
-            figures[place][index + 1] = Self.number(row[2 + index], isWhole: isWhole)
+      let measures = "SELECT name, count, \(ResultSchema.statistics) FROM measures WHERE run = ? ORDER BY name"
+      try PointRuns(database: database, set: set, point: point)
+        .select((["seed"] + Self.facts + ["id"]).joined(separator: ", "), "ORDER BY seed") { run in
+          var fields = key + (0..<7).map { run[$0] as String }
+          var figures = [[String]](
+            repeating: [String](repeating: "", count: Statistic.allCases.count + 1), count: columns.count)
+          try database.forEach(measures, [run[7] as Int64]) { row in
+            guard let place = places[row[0] as String] else { return }
+            figures[place][0] = "\(row[1] as Int64)"
+            let unit = columns[place].unit
+            for (index, statistic) in Statistic.allCases.enumerated() {
+              // A mean may be a fraction even for counts.
+              let isWhole = unit == "ns" || unit == "1" && statistic != .mean
+              figures[place][index + 1] = Self.number(row[2 + index], isWhole: isWhole)
+            }
           }
+          fields += figures.flatMap { $0 }
+          lines += Self.line(fields)
         }
-        fields += figures.flatMap { $0 }
-        lines += Self.line(fields)
-      }
     }
     try take("runs.csv", lines)
   }
@@ -98,27 +95,16 @@ extension ResultSet {
     func names(_ columns: [String]) -> String {
       (["seed"] + columns.map { "\(list.table ?? "runs").\($0)" }).joined(separator: ", ")
     }
-    var lines: [UInt8] = []
-    try read { database in
-      let rows = try PointRuns(database: database, set: set, point: point)
-        .select(names(list.columns), joining: list.table, "ORDER BY \(names(list.keys))")
-      while let row = try rows.next() {
-        lines += Self.line(key + (0..<row.count).map { Self.text(row[$0]) })
-      }
+    let lines = try read { database in
+      try PointRuns(database: database, set: set, point: point)
+        .select(names(list.columns), joining: list.table, "ORDER BY \(names(list.keys))") { row in
+          Self.line(key + (0..<row.count).map { row[$0] as String })
+        }
     }
-    try take(list.file, lines)
+    try take(list.file, Array(lines.joined()))
   }
 
   // MARK: Fields
-
-  private static func text(_ value: DatabaseValue) -> String {
-    switch value.storage {
-    case .null, .blob: ""
-    case .int64(let number): "\(number)"
-    case .double(let number): "\(number)"
-    case .string(let text): text
-    }
-  }
 
   /// Durations and counts are written as whole numbers, so that every reader infers the same type for a column.
   private static func number(_ value: Double, isWhole: Bool) -> String {

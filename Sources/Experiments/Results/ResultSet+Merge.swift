@@ -1,5 +1,5 @@
+import FaultlineSQL
 import Foundation
-import GRDB
 
 extension ResultSet {
   /// Merges the runs of several sets into a new one, which is created either completely or not at all.
@@ -23,10 +23,9 @@ extension ResultSet {
     let partial = "\(folder)/.\(fileName).\(getpid()).partial"
     try? FileManager.default.removeItem(atPath: partial)
     do throws(ResultError) {
-      let whole = ResultSet(folder: folder, queue: try connect(partial, readOnly: false))
+      let whole = ResultSet(folder: folder, file: try connect(partial, readOnly: false))
       try whole.write { try ResultSchema.create($0) }
       for part in parts { try whole.take(part, note: note) }
-      do { try whole.queue.close() } catch { throw failure(partial, error) }
     } catch {
       try? FileManager.default.removeItem(atPath: partial)
       throw error
@@ -62,28 +61,26 @@ extension ResultSet {
 
   private func copy(_ part: ResultSet, _ theirs: Int64, to mine: Int64, _ set: PlannedSet) throws(ResultError) {
     do {
-      try queue.inDatabase { database in
-        try database.execute(sql: "ATTACH DATABASE ? AS part", arguments: [part.path])
-      }
-      defer { try? queue.inDatabase { try $0.execute(sql: "DETACH DATABASE part") } }
-      try queue.write { database in
+      try file.execute("ATTACH DATABASE ? AS part", [part.path])
+      defer { try? file.execute("DETACH DATABASE part") }
+      try file.write { database in
         try refuseOverlap(database, part, theirs, mine, set)
-        let offset = try Int64.fetchOne(database, sql: "SELECT coalesce(max(id), 0) FROM main.runs") ?? 0
+        let offset = try database.first(Int64.self, "SELECT coalesce(max(id), 0) FROM main.runs") ?? 0
         try database.execute(
-          sql: """
-            INSERT INTO main.runs
-            SELECT id + ?, ?, point, seed, verdict, digest, events, virtual_ns, cpu_ns, wall_ns, fingerprint, sentence
-            FROM part.runs WHERE set_id = ? ORDER BY point, seed
-            """,
-          arguments: [offset, mine, theirs])
+          """
+          INSERT INTO main.runs
+          SELECT id + ?, ?, point, seed, verdict, digest, events, virtual_ns, cpu_ns, wall_ns, fingerprint, sentence
+          FROM part.runs WHERE set_id = ? ORDER BY point, seed
+          """,
+          [offset, mine, theirs])
         for table in ResultSchema.parts {
           try database.execute(
-            sql: """
-              INSERT INTO main.\(table.name)
-              SELECT run + ?, \(table.columns.map(\.name).joined(separator: ", ")) FROM part.\(table.name)
-              WHERE run IN (SELECT id FROM part.runs WHERE set_id = ?)
-              """,
-            arguments: [offset, theirs])
+            """
+            INSERT INTO main.\(table.name)
+            SELECT run + ?, \(table.columns.map(\.name).joined(separator: ", ")) FROM part.\(table.name)
+            WHERE run IN (SELECT id FROM part.runs WHERE set_id = ?)
+            """,
+            [offset, theirs])
         }
       }
     } catch {
@@ -94,16 +91,15 @@ extension ResultSet {
   private func refuseOverlap(
     _ database: Database, _ part: ResultSet, _ theirs: Int64, _ mine: Int64, _ set: PlannedSet
   ) throws {
-    let row = try Row.fetchOne(
-      database,
-      sql: """
-        SELECT point, seed, count(*) OVER () AS many, min(a.digest = b.digest) OVER () AS same
-        FROM main.runs AS a JOIN part.runs AS b USING (point, seed)
-        WHERE a.set_id = ? AND b.set_id = ? ORDER BY point, seed LIMIT 1
-        """,
-      arguments: [mine, theirs])
-    guard let row else { return }
-    let (point, seed, many, same): (Int, Int64, Int, Bool) = (row[0], row[1], row[2], row[3])
+    let overlaps: [(Int, Int64, Int, Bool)] = try database.map(
+      """
+      SELECT point, seed, count(*) OVER () AS many, min(a.digest = b.digest) OVER () AS same
+      FROM main.runs AS a JOIN part.runs AS b USING (point, seed)
+      WHERE a.set_id = ? AND b.set_id = ? ORDER BY point, seed LIMIT 1
+      """,
+      [mine, theirs]
+    ) { ($0[0], $0[1], $0[2], $0[3]) }
+    guard let (point, seed, many, same) = overlaps.first else { return }
     let settings = set.points.indices.contains(point) ? set.points[point].settings : ""
     let place = "'\(set.scenario)', seed \(seed)" + (settings.isEmpty ? "" : " at \(settings)")
     let others =

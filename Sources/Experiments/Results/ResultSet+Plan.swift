@@ -1,5 +1,5 @@
 import FaultlineReports
-import GRDB
+import FaultlineSQL
 
 /// What a sweep runs of one scenario. Stored results are valid only for the same plan.
 package struct PlannedSet: Hashable, Sendable {
@@ -61,17 +61,17 @@ extension ResultSet {
 
   static func insert(_ plan: PlannedSet, _ database: Database) throws -> Int64 {
     try database.execute(
-      sql: """
-        INSERT INTO sets (scenario, path, text, version, build, first_seed, last_seed) VALUES (?, ?, ?, ?, ?, ?, ?)
-        """,
-      arguments: [
+      """
+      INSERT INTO sets (scenario, path, text, version, build, first_seed, last_seed) VALUES (?, ?, ?, ?, ?, ?, ?)
+      """,
+      [
         plan.scenario, plan.path, plan.text, plan.version, plan.build, plan.seeds.lowerBound, plan.seeds.upperBound,
       ])
-    let id = database.lastInsertedRowID
+    let id = database.lastInsertedID
     for (number, point) in plan.points.enumerated() {
       try database.execute(
-        sql: "INSERT INTO points (set_id, point, settings, command) VALUES (?, ?, ?, ?)",
-        arguments: [id, number, point.settings, point.command])
+        "INSERT INTO points (set_id, point, settings, command) VALUES (?, ?, ?, ?)",
+        [id, number, point.settings, point.command])
     }
     return id
   }
@@ -79,23 +79,25 @@ extension ResultSet {
   /// All sets, ordered by scenario.
   package func sets() throws(ResultError) -> [(id: Int64, set: PlannedSet)] {
     try read { database in
-      try Row.fetchAll(database, sql: "SELECT * FROM sets ORDER BY scenario").map { row in
-        let id: Int64 = row["id"]
-        let points = try Row.fetchAll(
-          database, sql: "SELECT settings, command FROM points WHERE set_id = ? ORDER BY point", arguments: [id]
-        ).map { PlannedSet.Point(settings: $0["settings"], command: $0["command"]) }
+      try database.map(
+        "SELECT id, scenario, path, text, version, build, first_seed, last_seed FROM sets ORDER BY scenario"
+      ) { row in
+        let id: Int64 = row[0]
+        let points = try database.map(
+          "SELECT settings, command FROM points WHERE set_id = ? ORDER BY point", [id]
+        ) { PlannedSet.Point(settings: $0[0], command: $0[1]) }
         if let strange = points.first(where: { !$0.command.isOwnCommand }) {
-          throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "found the command \(strange.command)")
+          throw DatabaseError(damage: "found the command \(strange.command)")
         }
-        let (low, high): (Int64, Int64) = (row["first_seed"], row["last_seed"])
+        let (low, high): (Int64, Int64) = (row[6], row[7])
         guard low <= high else {
-          throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "seeds \(low)..\(high)")
+          throw DatabaseError(damage: "seeds \(low)..\(high)")
         }
         return (
           id,
           PlannedSet(
-            scenario: row["scenario"], path: row["path"], text: row["text"], version: row["version"],
-            build: row["build"], seeds: low...high, points: points)
+            scenario: row[1], path: row[2], text: row[3], version: row[4],
+            build: row[5], seeds: low...high, points: points)
         )
       }
     }
@@ -105,9 +107,7 @@ extension ResultSet {
   package func finished(_ set: Int64, points: Int) throws(ResultError) -> [Set<Int64>] {
     try read { database in
       var finished = [Set<Int64>](repeating: [], count: points)
-      let rows = try Row.fetchCursor(
-        database, sql: "SELECT point, seed FROM runs WHERE set_id = ?", arguments: [set])
-      while let row = try rows.next() {
+      try database.forEach("SELECT point, seed FROM runs WHERE set_id = ?", [set]) { row in
         let point: Int = row[0]
         if finished.indices.contains(point) { finished[point].insert(row[1]) }
       }
@@ -121,9 +121,9 @@ extension ResultSet {
   package func forgetUnfinished(_ set: Int64) throws(ResultError) -> Int {
     try write { database in
       try database.execute(
-        sql: "DELETE FROM runs WHERE set_id = ? AND verdict IN ('crashed', 'hung', 'out_of_memory')",
-        arguments: [set])
-      return database.changesCount
+        "DELETE FROM runs WHERE set_id = ? AND verdict IN ('crashed', 'hung', 'out_of_memory')",
+        [set])
+      return database.changes
     }
   }
 }

@@ -1,5 +1,5 @@
 import FaultlineOutcomes
-import GRDB
+import FaultlineSQL
 
 extension ResultSet {
   /// The result of a seed, with the set and the point that it belongs to.
@@ -14,37 +14,39 @@ extension ResultSet {
   }
 
   private static func insert(_ finished: Finished, _ database: Database) throws {
-    func statement(_ sql: String) throws -> Statement { try database.cachedStatement(sql: sql) }
     let (row, run) = (finished.run, finished.run.summary)
-    try statement(
+    try database.execute(
       """
       INSERT INTO runs
         (set_id, point, seed, verdict, digest, events, virtual_ns, cpu_ns, wall_ns, fingerprint, sentence)
       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-      """
-    ).execute(arguments: [
-      finished.set, finished.point, Int64(run.seed), run.verdict.rawValue, run.digest, Int64(run.events),
-      run.virtualNS, row.cpuNS, run.wallNS, row.fingerprint, row.sentence,
-    ])
-    let id = database.lastInsertedRowID
-    let measures = try statement("INSERT INTO measures VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")
+      """,
+      [
+        finished.set, finished.point, Int64(run.seed), run.verdict.rawValue, run.digest, Int64(run.events),
+        run.virtualNS, row.cpuNS, run.wallNS, row.fingerprint, row.sentence,
+      ])
+    let id = database.lastInsertedID
     for measure in run.measures {
-      try measures.execute(
-        arguments: [id, measure.name, measure.unit, Int64(measure.count)] + StatementArguments(measure.values))
+      try database.execute(
+        "INSERT INTO measures VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+        [id, measure.name, measure.unit, Int64(measure.count)] + measure.values)
     }
-    let faults = try statement("INSERT INTO faults VALUES (?, ?, ?, ?, ?, ?)")
-    let effects = try statement("INSERT INTO effects VALUES (?, ?, ?, ?)")
     for (place, fault) in row.faults.enumerated() {
-      try faults.execute(arguments: [id, place, fault.name, fault.timed, fault.occurrences, fault.bit])
+      try database.execute(
+        "INSERT INTO faults VALUES (?, ?, ?, ?, ?, ?)",
+        [id, place, fault.name, fault.timed, fault.occurrences, fault.bit])
       for effect in fault.effects.elements {
-        try effects.execute(arguments: [id, place, effect.name, Int64(clamping: effect.count)])
+        try database.execute(
+          "INSERT INTO effects VALUES (?, ?, ?, ?)", [id, place, effect.name, Int64(clamping: effect.count)])
       }
     }
-    let expectations = try statement("INSERT INTO expectations VALUES (?, ?, ?, ?, ?)")
     for (place, finding) in run.expectations.enumerated() {
-      try expectations.execute(arguments: [id, place, finding.name, finding.outcome.rawValue, finding.detail])
+      try database.execute(
+        "INSERT INTO expectations VALUES (?, ?, ?, ?, ?)",
+        [id, place, finding.name, finding.outcome.rawValue, finding.detail])
     }
-    let marks = try statement("INSERT INTO marks VALUES (?, ?, ?)")
-    for mark in run.marks { try marks.execute(arguments: [id, mark.name, Int64(clamping: mark.count)]) }
+    for mark in run.marks {
+      try database.execute("INSERT INTO marks VALUES (?, ?, ?)", [id, mark.name, Int64(clamping: mark.count)])
+    }
   }
 }

@@ -1,5 +1,5 @@
 import FaultlineReports
-import GRDB
+import FaultlineSQL
 
 /// A set of seeds. Its text lists ranges that neither overlap nor adjoin: `1..10 51..60`.
 struct SeedRanges: Hashable {
@@ -36,19 +36,18 @@ extension ResultSet {
   /// The seeds that were requested for a scenario. Older result sets have no entry for them; there they range from the
   /// first to the last seed of the set.
   static func seeds(of set: PlannedSet, _ database: Database) throws -> SeedRanges {
-    let text = try String.fetchOne(
-      database, sql: "SELECT value FROM info WHERE name = ?", arguments: [key(set.scenario)])
+    let text = try database.first(String.self, "SELECT value FROM info WHERE name = ?", [key(set.scenario)])
     guard let text else { return SeedRanges(set.seeds) }
     guard let seeds = SeedRanges(text: text) else {
-      throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "found the seeds '\(text)'")
+      throw DatabaseError(damage: "found the seeds '\(text)'")
     }
     return seeds
   }
 
   static func keep(_ seeds: SeedRanges, of id: Int64, _ scenario: String, _ database: Database) throws {
     try database.execute(
-      sql: "UPDATE sets SET first_seed = ?, last_seed = ? WHERE id = ?",
-      arguments: [seeds.ranges[0].lowerBound, seeds.ranges[seeds.ranges.count - 1].upperBound, id])
-    try database.execute(sql: "INSERT OR REPLACE INTO info VALUES (?, ?)", arguments: [key(scenario), seeds.text])
+      "UPDATE sets SET first_seed = ?, last_seed = ? WHERE id = ?",
+      [seeds.ranges[0].lowerBound, seeds.ranges[seeds.ranges.count - 1].upperBound, id])
+    try database.execute("INSERT OR REPLACE INTO info VALUES (?, ?)", [key(scenario), seeds.text])
   }
 }

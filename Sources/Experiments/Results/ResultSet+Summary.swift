@@ -1,6 +1,6 @@
 import FaultlineOutcomes
 import FaultlineReports
-import GRDB
+import FaultlineSQL
 
 extension ResultSet {
   /// A summary of the whole set, with confidence intervals. It depends only on the rows, and not on their order.
@@ -23,9 +23,8 @@ extension ResultSet {
       var verdicts: [Verdict: Int] = [:]
       var (events, seconds, nanoseconds): (Int64, Int64, Int64) = (0, 0, 0)
       let sums = "sum(events), sum(virtual_ns / 1000000000), sum(virtual_ns % 1000000000)"
-      let rows = try runs.select("verdict, count(*), \(sums)", "GROUP BY verdict")
-      while let row = try rows.next() {
-        verdicts[row[0]] = row[1]
+      try runs.select("verdict, count(*), \(sums)", "GROUP BY verdict") { row in
+        verdicts[try row.verdict(0)] = row[1] as Int
         events = [events, row[2]].clampedSum
         seconds += row[3] as Int64
         nanoseconds += row[4] as Int64
@@ -74,28 +73,27 @@ extension ResultSet {
   /// frequent failures.
   private func groups(_ id: Int64, _ set: PlannedSet) throws(ResultError) -> [SweepSummary.Group] {
     let groups = try read { database in
-      try Row.fetchAll(
-        database,
-        sql: """
-          SELECT verdict, fingerprint, seeds, point, seed, sentence, digest FROM (
-            SELECT verdict, fingerprint, point, seed, sentence, digest,
-              count(*) OVER (PARTITION BY verdict, fingerprint) AS seeds,
-              row_number() OVER (PARTITION BY verdict, fingerprint ORDER BY point, seed) AS place
-            FROM runs WHERE set_id = ? AND verdict <> 'pass')
-          WHERE place = 1
-          """,
-        arguments: [id]
-      ).compactMap { row -> SweepSummary.Group? in
-        let point: Int = row["point"]
+      try database.map(
+        """
+        SELECT verdict, fingerprint, seeds, point, seed, sentence, digest FROM (
+          SELECT verdict, fingerprint, point, seed, sentence, digest,
+            count(*) OVER (PARTITION BY verdict, fingerprint) AS seeds,
+            row_number() OVER (PARTITION BY verdict, fingerprint ORDER BY point, seed) AS place
+          FROM runs WHERE set_id = ? AND verdict <> 'pass')
+        WHERE place = 1
+        """,
+        [id]
+      ) { row -> SweepSummary.Group? in
+        let point: Int = row[3]
         guard set.points.indices.contains(point) else { return nil }
-        let seed: Int64 = row["seed"]
+        let seed: Int64 = row[4]
         var group = SweepSummary.Group(
-          scenario: set.scenario, verdict: row[0], fingerprint: row[1] ?? "", seeds: row[2],
-          settings: set.points[point].settings, seed: seed, sentence: row["sentence"] ?? "",
+          scenario: set.scenario, verdict: try row.verdict(0), fingerprint: row[1], seeds: row[2],
+          settings: set.points[point].settings, seed: seed, sentence: row[5],
           replay: "\(set.points[point].command) --seed \(seed)")
-        group.digest = row["digest"] ?? ""
+        group.digest = row[6]
         return group
-      }
+      }.compactMap { $0 }
     }
     return groups.sorted {
       if $0.verdict != $1.verdict { return $0.verdict < $1.verdict }

@@ -1,5 +1,5 @@
 import FaultlineOutcomes
-import GRDB
+import FaultlineSQL
 
 extension ResultSet {
   /// All seeds as JUnit XML, with a suite for each point.
@@ -14,17 +14,13 @@ extension ResultSet {
       for (number, point) in set.points.enumerated() {
         let cases = try read { database in
           let runs = PointRuns(database: database, set: id, point: number)
-          let rows = try runs.select("seed, verdict, fingerprint, sentence, wall_ns, digest", "ORDER BY seed")
-          var cases: [JUnitXML.Case] = []
-          while let row = try rows.next() {
-            let (seed, verdict): (Int64, Verdict) = (row[0], row[1])
-            cases.append(
-              JUnitXML.Case(
-                seed: seed, verdict: verdict, fingerprint: row[2] ?? "", sentence: row[3] ?? "",
-                replay: "\(point.command) --seed \(seed)", wallNS: row[4],
-                attachment: verdict == .pass ? nil : attachment(set.scenario, seed, row[5] ?? "")))
+          return try runs.select("seed, verdict, fingerprint, sentence, wall_ns, digest", "ORDER BY seed") { row in
+            let (seed, verdict): (Int64, Verdict) = (row[0], try row.verdict(1))
+            return JUnitXML.Case(
+              seed: seed, verdict: verdict, fingerprint: row[2], sentence: row[3],
+              replay: "\(point.command) --seed \(seed)", wallNS: row[4],
+              attachment: verdict == .pass ? nil : attachment(set.scenario, seed, row[5]))
           }
-          return cases
         }
         if !cases.isEmpty {
           xml.suite(scenario: set.scenario, settings: point.settings, file: set.path, cases: cases)

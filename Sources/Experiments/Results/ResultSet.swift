@@ -1,10 +1,10 @@
+import FaultlineSQL
 import Foundation
-import GRDB
 
 /// The results of a sweep: `DIR/results.sqlite`.
 package struct ResultSet: Sendable {
   package let folder: String
-  let queue: DatabaseQueue
+  let file: DatabaseFile
 
   static let fileName = "results.sqlite"
 
@@ -25,7 +25,7 @@ package struct ResultSet: Sendable {
     guard FileManager.default.fileExists(atPath: path) else {
       throw .bad(path: folder, "holds no \(fileName); expected a folder that a sweep has written")
     }
-    let set = ResultSet(folder: folder, queue: try connect(path, readOnly: readOnly))
+    let set = ResultSet(folder: folder, file: try connect(path, readOnly: readOnly))
     try set.check()
     return set
   }
@@ -37,14 +37,14 @@ package struct ResultSet: Sendable {
     } catch {
       throw .inputOutput(path: folder, "cannot make the folder: \(String(cString: strerror(errno)))")
     }
-    let set = ResultSet(folder: folder, queue: try connect(path(in: folder), readOnly: false))
+    let set = ResultSet(folder: folder, file: try connect(path(in: folder), readOnly: false))
     // A full disk or a kill before the first transaction leaves an empty file, which SQLite takes for a new database.
     if try set.read(Self.isEmpty) { try set.write { try ResultSchema.create($0) } } else { try set.check() }
     return set
   }
 
   private static func isEmpty(_ database: Database) throws -> Bool {
-    try Int.fetchOne(database, sql: "PRAGMA page_count") == 0
+    try database.first(Int.self, "PRAGMA page_count") == 0
   }
 
   /// Whether a folder has results. An empty file does not count.
@@ -60,24 +60,21 @@ package struct ResultSet: Sendable {
 
   /// The number of runs in a folder, without checking their contents; nil if it has no results.
   package static func count(in folder: String) -> Int? {
-    guard exists(in: folder), let queue = try? connect(path(in: folder), readOnly: true) else { return nil }
-    return try? queue.read { try Int.fetchOne($0, sql: "SELECT count(*) FROM runs") }
+    guard exists(in: folder), let file = try? connect(path(in: folder), readOnly: true) else { return nil }
+    return try? file.read { try $0.first(Int.self, "SELECT count(*) FROM runs") }
   }
 
-  static func connect(_ path: String, readOnly: Bool) throws(ResultError) -> DatabaseQueue {
+  static func connect(_ path: String, readOnly: Bool) throws(ResultError) -> DatabaseFile {
     // A sweep that was killed may have left a journal. Rolling it back requires write access.
     let readOnly = readOnly && !FileManager.default.fileExists(atPath: path + "-journal")
-    var configuration = Configuration()
-    configuration.readonly = readOnly
-    configuration.busyMode = .timeout(10)
-    configuration.prepareDatabase { database in
-      // SQLite recommends this for untrusted files: their views and triggers cannot call functions with side effects.
-      try database.execute(sql: "PRAGMA trusted_schema = OFF")
-      // The journal exists only during a transaction. At all other times there is a single file.
-      if !readOnly { try database.execute(sql: "PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL") }
-    }
     do {
-      return try DatabaseQueue(path: path, configuration: configuration)
+      let file = try DatabaseFile(path, readOnly: readOnly)
+      try file.execute("PRAGMA busy_timeout = 10000; PRAGMA foreign_keys = ON")
+      // SQLite recommends this for untrusted files: their views and triggers cannot call functions with side effects.
+      try file.execute("PRAGMA trusted_schema = OFF")
+      // The journal exists only during a transaction. At all other times there is a single file.
+      if !readOnly { try file.execute("PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL") }
+      return file
     } catch {
       throw failure(path, error)
     }
@@ -89,8 +86,8 @@ package struct ResultSet: Sendable {
     }
     let found = try read { database in
       (
-        id: try Int.fetchOne(database, sql: "PRAGMA application_id") ?? 0,
-        format: try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+        id: try database.first(Int.self, "PRAGMA application_id") ?? 0,
+        format: try database.first(Int.self, "PRAGMA user_version") ?? 0
       )
     }
     guard found.id == ResultSchema.applicationID else {
@@ -101,7 +98,7 @@ package struct ResultSet: Sendable {
         path: path, "has format \(found.format); expected \(ResultSchema.format), which this version reads")
     }
     let damage = try read { database -> String? in
-      let answer = try String.fetchOne(database, sql: "PRAGMA quick_check(1)") ?? "ok"
+      let answer = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
       guard answer == "ok" else { return "\(answer); expected the results of a sweep, whole" }
       return try ResultSchema.damage(in: database)
     }
@@ -112,7 +109,7 @@ package struct ResultSet: Sendable {
 
   func read<Value>(_ body: (Database) throws -> Value) throws(ResultError) -> Value {
     do {
-      return try queue.read(body)
+      return try file.read(body)
     } catch {
       throw Self.failure(path, error)
     }
@@ -121,7 +118,7 @@ package struct ResultSet: Sendable {
   @discardableResult
   func write<Value>(_ body: (Database) throws -> Value) throws(ResultError) -> Value {
     do {
-      return try queue.write(body)
+      return try file.write(body)
     } catch {
       throw Self.failure(path, error)
     }
@@ -131,14 +128,8 @@ package struct ResultSet: Sendable {
   static func failure(_ path: String, _ error: any Error) -> ResultError {
     if let error = error as? ResultError { return error }
     guard let error = error as? DatabaseError else { return .bad(path: path, "is damaged: \(error)") }
-    let reason = error.message ?? "\(error.resultCode)"
-    switch error.resultCode {
-    case .SQLITE_NOTADB, .SQLITE_CORRUPT, .SQLITE_ERROR, .SQLITE_SCHEMA, .SQLITE_MISMATCH:
-      return .bad(path: path, "is damaged: \(reason); expected the results of a sweep, whole")
-    case .SQLITE_BUSY, .SQLITE_LOCKED:
-      return .inputOutput(path: path, "is in use by another process")
-    default:
-      return .inputOutput(path: path, "cannot be read or written: \(reason)")
-    }
+    if error.isDamage { return .bad(path: path, "is damaged: \(error); expected the results of a sweep, whole") }
+    return .inputOutput(
+      path: path, error.isBusy ? "is in use by another process" : "cannot be read or written: \(error)")
   }
 }

@@ -1,18 +1,14 @@
 import FaultlineReports
 import FaultlineResults
+import FaultlineSQL
 import Foundation
-import GRDB
 import Testing
 
 @Suite("Damaged and unusual result sets")
 struct DamagedSetTests {
   /// Changes the database of a result set directly.
   private static func change(_ folder: String, _ sql: String) throws {
-    var configuration = Configuration()
-    configuration.foreignKeysEnabled = false
-    try DatabaseQueue(path: "\(folder)/results.sqlite", configuration: configuration).write {
-      try $0.execute(sql: sql)
-    }
+    try DatabaseFile("\(folder)/results.sqlite").execute(sql)
   }
 
   /// A small set with a row in every table.
@@ -69,17 +65,15 @@ struct DamagedSetTests {
   func everyColumn() throws {
     try Sets.within { (folder: String) throws -> Void in
       try Self.make("\(folder)/whole")
-      let queue = try DatabaseQueue(path: "\(folder)/whole/results.sqlite")
-      let columns = try queue.read { database in
-        try Row.fetchAll(
-          database,
-          sql: """
-            SELECT m.name, c.name FROM sqlite_master AS m JOIN pragma_table_info(m.name) AS c
-            WHERE m.type = 'table' AND m.name NOT LIKE 'sqlite%' AND NOT (c.name = 'id' AND m.name IN ('sets', 'runs'))
-            """
-        ).map { (table: $0[0] as String, column: $0[1] as String) }
+      let file = try DatabaseFile("\(folder)/whole/results.sqlite")
+      let columns = try file.read { database in
+        try database.map(
+          """
+          SELECT m.name, c.name FROM sqlite_master AS m JOIN pragma_table_info(m.name) AS c
+          WHERE m.type = 'table' AND m.name NOT LIKE 'sqlite%' AND NOT (c.name = 'id' AND m.name IN ('sets', 'runs'))
+          """
+        ) { (table: $0[0] as String, column: $0[1] as String) }
       }
-      try queue.close()
       #expect(columns.count > 45)
       for (table, column) in columns {
         try? FileManager.default.removeItem(atPath: "\(folder)/part")

@@ -1,10 +1,10 @@
 #if Live
 import Foundation
-import GRDB
+import FaultlineSQL
 import FaultlineLiveHost
 
 /// A run or a sweep that was submitted to the service.
-struct Job: Codable, Equatable, Sendable, FetchableRecord, MutablePersistableRecord {
+struct Job: Codable, Equatable, Sendable {
   enum Kind: String, Codable { case run, sweep, live }
   /// A job is `finished` if it has a verdict, and `failed` if its process could not reach one.
   enum State: String, Codable { case queued, running, finished, failed, canceled }
@@ -20,62 +20,76 @@ struct Job: Codable, Equatable, Sendable, FetchableRecord, MutablePersistableRec
   var verdict: String?
   /// The path of its page in the service.
   var page: String?
-
-  mutating func didInsert(_ inserted: InsertionSuccess) { id = inserted.rowID }
 }
 
 /// The jobs in SQLite. Each change is durable when it returns.
 struct JobStore: Sendable {
-  private let database: DatabaseQueue
+  private let database: DatabaseFile
 
   /// Jobs that were running when the last service ended are queued again, at most twice.
   init(path: String) throws {
-    var configuration = Configuration()
-    // The lock is held until the process ends, so that no second service takes the same jobs.
-    configuration.prepareDatabase {
-      try $0.execute(sql: "PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; COMMIT")
-    }
     do {
-      database = try DatabaseQueue(path: path, configuration: configuration)
+      database = try DatabaseFile(path)
+      // The lock is held until the process ends, so that no second service takes the same jobs.
+      try database.execute("PRAGMA foreign_keys = ON; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; COMMIT")
       try database.write {
         try $0.execute(
-          sql: """
-            CREATE TABLE IF NOT EXISTS job (
-              id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL, kind TEXT NOT NULL, seeds TEXT, submitted TEXT NOT NULL,
-              state TEXT NOT NULL, attempts INTEGER NOT NULL, percent INTEGER NOT NULL, verdict TEXT, page TEXT);
-            CREATE TABLE IF NOT EXISTS scenario (job INTEGER PRIMARY KEY REFERENCES job, text TEXT NOT NULL);
-            UPDATE job SET state = iif(attempts < 3, 'queued', 'failed') WHERE state = 'running';
-            """)
+          """
+          CREATE TABLE IF NOT EXISTS job (
+            id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL, kind TEXT NOT NULL, seeds TEXT, submitted TEXT NOT NULL,
+            state TEXT NOT NULL, attempts INTEGER NOT NULL, percent INTEGER NOT NULL, verdict TEXT, page TEXT);
+          CREATE TABLE IF NOT EXISTS scenario (job INTEGER PRIMARY KEY REFERENCES job, text TEXT NOT NULL);
+          UPDATE job SET state = iif(attempts < 3, 'queued', 'failed') WHERE state = 'running';
+          """)
       }
     } catch let error as DatabaseError {
       throw StorageError(
-        path, error.resultCode == .SQLITE_BUSY ? "another service uses it" : error.message ?? "cannot open it")
+        path, error.isBusy ? "another service uses it" : error.description)
     }
   }
 
   func add(_ job: Job, scenario: String) throws -> Job {
     try database.write { database in
-      let job = try job.inserted(database)
-      try database.execute(sql: "INSERT INTO scenario VALUES (?, ?)", arguments: [job.id, scenario])
+      var job = job
+      try database.execute(
+        "INSERT INTO job VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+        [job.name, job.kind.rawValue, job.seeds, job.submitted] + Self.progress(of: job))
+      job.id = database.lastInsertedID
+      try database.execute("INSERT INTO scenario VALUES (?, ?)", [job.id, scenario])
       return job
     }
   }
 
-  func update(_ job: Job) throws { try database.write { try job.update($0) } }
-  func job(_ id: Int64) throws -> Job? { try database.read { try Job.fetchOne($0, key: id) } }
-  func queued() throws -> [Job] {
-    try database.read { try Job.fetchAll($0, sql: "SELECT * FROM job WHERE state = 'queued' ORDER BY id") }
+  func update(_ job: Job) throws {
+    try database.execute(
+      "UPDATE job SET state = ?, attempts = ?, percent = ?, verdict = ?, page = ? WHERE id = ?",
+      Self.progress(of: job) + [job.id])
   }
 
+  private static func progress(of job: Job) -> [any SQLValue] {
+    [job.state.rawValue, job.attempts, job.percent, job.verdict, job.page]
+  }
+
+  func job(_ id: Int64) throws -> Job? { try jobs(where: "id = ?", [id]).first }
+  func queued() throws -> [Job] { try jobs(where: "state = 'queued' ORDER BY id", []) }
   /// The latest 100 jobs before this one.
-  func jobs(before id: Int64) throws -> [Job] {
+  func jobs(before id: Int64) throws -> [Job] { try jobs(where: "id < ? ORDER BY id DESC LIMIT 100", [id]) }
+
+  private func jobs(where condition: String, _ values: [any SQLValue]) throws -> [Job] {
     try database.read {
-      try Job.fetchAll($0, sql: "SELECT * FROM job WHERE id < ? ORDER BY id DESC LIMIT 100", arguments: [id])
+      try $0.map("SELECT * FROM job WHERE \(condition)", values) { row in
+        guard let kind = Job.Kind(rawValue: row[2]), let state = Job.State(rawValue: row[5]) else {
+          throw DatabaseError(damage: "the job \(row[0] as Int) has an unknown kind or state")
+        }
+        return Job(
+          id: row[0], name: row[1], kind: kind, seeds: row[3], submitted: row[4], state: state, attempts: row[6],
+          percent: row[7], verdict: row[8], page: row[9])
+      }
     }
   }
 
   func scenario(of id: Int64) throws -> String {
-    try database.read { try String.fetchOne($0, sql: "SELECT text FROM scenario WHERE job = ?", arguments: [id]) }
+    try database.read { try $0.first(String.self, "SELECT text FROM scenario WHERE job = ?", [id]) }
       ?? ""
   }
 }
