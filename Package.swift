@@ -39,12 +39,16 @@ func name(of path: String) -> String {
   return module(path.hasPrefix("Programs/") ? folder + "Program" : folder)
 }
 
+/// These modules do no work for each event or operation. The optimizer would take four fifths of their time in a build.
+let unoptimized = ["Library/Command", "Tools/Transcripts", "Tools/Mutants", "Tools/Yardsticks"]
+
 func target(_ path: String, _ folders: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [])
   -> Target
 {
   .target(
     name: name(of: path), dependencies: own(folders) + products, path: "Sources/\(path)",
-    resources: embeds.map { .embedInCode($0) }, swiftSettings: settings)
+    resources: embeds.map { .embedInCode($0) },
+    swiftSettings: settings + (unoptimized.contains(path) ? [.unsafeFlags(["-Onone"])] : []))
 }
 
 func program(_ folder: String, _ folders: String, embeds: [String] = []) -> Target {
