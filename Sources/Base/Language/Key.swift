@@ -207,7 +207,7 @@ package struct Section<Settings: Sendable>: Sendable {
   /// - Parameter base: the values of missing keys; `standard` if nil.
   /// - Throws: the first problem. Unknown keys are reported before all others.
   package func read(_ field: Field, over base: Settings? = nil) throws(ScenarioError) -> Settings {
-    try read(FieldReader(field.value, name: field.name, keys: keys.map(\.name)), over: base)
+    try read(FieldReader(field.value, name: field.name, keys: names), over: base)
   }
 
   /// The same, for a map that may have other keys too.
@@ -232,7 +232,8 @@ package struct Section<Settings: Sendable>: Sendable {
       read: { field throws(ScenarioError) in try read(field) }, write: { Spelling.map(write($0)) }, schema: schema)
   }
 
-  package var names: [String] { keys.map(\.name) }
+  // A key path of a generic type is made anew for each call.
+  package var names: [String] { keys.map { $0.name } }
 
   // MARK: Descriptions
 
@@ -278,7 +279,7 @@ package enum KeyList<Settings: Sendable> {
   package static func buildExpression(_ key: Key<Settings>) -> [Key<Settings>] { [key] }
   package static func buildExpression(_ keys: [Key<Settings>]) -> [Key<Settings>] { keys }
   package static func buildOptional(_ keys: [Key<Settings>]?) -> [Key<Settings>] { keys ?? [] }
-  package static func buildBlock(_ keys: [Key<Settings>]...) -> [Key<Settings>] { keys.flatMap(\.self) }
+  package static func buildBlock(_ keys: [Key<Settings>]...) -> [Key<Settings>] { keys.reduce(into: [], +=) }
 }
 
 /// A row of the documentation's table of keys.

@@ -1,7 +1,7 @@
 /// A parsed YAML document: texts, lists and maps with their positions. Aliases are resolved. Scalars stay texts; the
 /// field that contains one decides whether it is a number or a duration.
-package struct Tree: Sendable {
-  package enum Content: Sendable {
+package struct Tree: Equatable, Sendable {
+  package enum Content: Equatable, Sendable {
     /// `plain` tells whether the text had no quotation marks.
     case text(String, plain: Bool)
     case list([Tree])
@@ -9,7 +9,7 @@ package struct Tree: Sendable {
     case map([Entry])
   }
 
-  package struct Entry: Sendable {
+  package struct Entry: Equatable, Sendable {
     package let key: String
     package let place: Place
     package var value: Tree

@@ -244,9 +244,8 @@ extension ScenarioReader {
   static func refuseAbsentKinds(
     _ expectations: [Scenario.Expectation], _ faults: [PlannedFault], _ expect: Field
   ) throws(ScenarioError) {
-    let there = Set(
-      faults.flatMap { $0.actions.map(\.kind) })
     for case .heals(let kinds, _) in expectations {
+      let there = Set(faults.flatMap { $0.actions.map(\.kind) })
       guard let absent = kinds.first(where: { !there.contains($0) }) else { continue }
       throw ScenarioError(at: expect.value.place, "'heals': no fault of this scenario is of the kind '\(absent)'")
     }

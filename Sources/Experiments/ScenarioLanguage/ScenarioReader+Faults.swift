@@ -17,7 +17,27 @@ extension ScenarioReader {
     return try fault(field, FaultTerms.once(context.hosts), context, position: 1)
   }
 
-  static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
+  /// The faults that earlier points of a sweep had. Most points have the same ones.
+  struct KnownFaults {
+    fileprivate static let limit = 32
+    fileprivate var all: [(text: Tree?, context: FaultContext, faults: [PlannedFault], needsLinks: Bool)] = []
+  }
+
+  static func faults(_ field: Field?, _ context: FaultContext, _ known: inout KnownFaults) throws(ScenarioError)
+    -> [PlannedFault]
+  {
+    let same = known.all.last { text, old, _, needsLinks in
+      old.span == context.span && old.resources == context.resources && (!needsLinks || old.links == context.links)
+        && old.hosts == context.hosts && text == field?.value
+    }
+    if let same { return same.faults }
+    let faults = try faults(field, context)
+    let needsLinks = faults.flatMap(\.actions).contains { $0.fault is LinkFault }
+    known.all = known.all.suffix(KnownFaults.limit) + [(field?.value, context, faults, needsLinks)]
+    return faults
+  }
+
+  private static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
     var faults: [PlannedFault] = []
     var seen: Set<UInt32> = []
     let single = FaultTerms.once(context.hosts)

@@ -89,9 +89,10 @@ extension ScenarioReader {
       }
       points = next
     }
+    var known = KnownFaults()
     for point in points {
       do throws(ScenarioError) {
-        takePoint(try scenario(point.tree))
+        takePoint(try scenario(point.tree, &known))
       } catch {
         let place = Place(file: error.file, line: error.line, column: error.column)
         throw ScenarioError(

@@ -45,11 +45,12 @@ package enum ScenarioReader {
     }
     if !tree.isCompose { try tree.extend() }
     for setting in try tree.importCompose(settings) { try tree.set(setting.key, to: setting.value) }
-    return try scenario(tree, takePoint, guest)
+    var known = KnownFaults()
+    return try scenario(tree, &known, takePoint, guest)
   }
 
   static func scenario(
-    _ tree: Tree, _ takePoint: (Scenario) -> Void = { _ in },
+    _ tree: Tree, _ known: inout KnownFaults, _ takePoint: (Scenario) -> Void = { _ in },
     _ guest: (any ProgramSettings.Type)? = nil
   ) throws(ScenarioError) -> Scenario {
     try refuseOtherVersion(tree)
@@ -96,20 +97,10 @@ package enum ScenarioReader {
 
     let faults = fields.optional("faults")
     let context = faultContext(of: scenario, hosts)
-    scenario.faults = try self.faults(faults, context)
+    scenario.faults = try self.faults(faults, context, &known)
     if let hunt = fields.optional("hunt") { scenario.hunt = try HuntPlan(hunt, context) }
     if cluster.program.kind.usesRealProcesses { try refuseMisdirection(scenario, fields) }
-    for (fault, field) in zip(scenario.faults, try faults?.list("a list of faults") ?? []) {
-      if let place = fault.place { try cluster.program.processes?.check(place, field.inner("when") ?? field) }
-    }
-    let isRealTime = cluster.program.processes?.isRealTime == true
-    let impossible =
-      isRealTime ? ["pause", "power", "wipe", "clock", "disk", "damage", "hold_thread", "io_error"] : []
-    if let fault = scenario.faults.flatMap(\.actions).first(where: { impossible.contains($0.kind) }), let faults {
-      throw faults.error(
-        "'\(fault.kind)' has no effect on a process that runs in real time"
-          + (cluster.program.processes?.realTimeReason.map { ", as it has to here: \($0)" } ?? "") + "; remove it")
-    }
+    if let processes = cluster.program.processes, let faults { try check(scenario.faults, faults, for: processes) }
     if let workload, var plan = scenario.workload {
       plan.planFinalReads(workload, in: scenario)
       scenario.workload = plan
@@ -124,6 +115,20 @@ package enum ScenarioReader {
     try refuseAbsentKinds(scenario.expectations, scenario.faults, expect)
     scenario.sweep = try sweep(fields.optional("sweep"), of: tree, takePoint)
     return scenario
+  }
+
+  private static func check(_ faults: [PlannedFault], _ list: Field, for processes: any ProcessSettings)
+    throws(ScenarioError)
+  {
+    for (fault, field) in zip(faults, try list.list("a list of faults")) {
+      if let place = fault.place { try processes.check(place, field.inner("when") ?? field) }
+    }
+    let impossible = ["pause", "power", "wipe", "clock", "disk", "damage", "hold_thread", "io_error"]
+    guard processes.isRealTime, let fault = faults.flatMap(\.actions).first(where: { impossible.contains($0.kind) })
+    else { return }
+    throw list.error(
+      "'\(fault.kind)' has no effect on a process that runs in real time"
+        + (processes.realTimeReason.map { ", as it has to here: \($0)" } ?? "") + "; remove it")
   }
 
   /// Rejects misdirected writes if the nodes are real processes, since their files do not consist of records.

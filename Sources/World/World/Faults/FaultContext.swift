@@ -4,7 +4,7 @@ import FaultlinePrimitives
 /// What is needed to read a fault: the hosts, links and resources that it may change, and when it may act.
 package struct FaultContext: Sendable {
   package let hosts: Hosts
-  /// The profiles of the links that a fault may change.
+  /// The profiles of the links that a fault may change. Only `LinkFault` may read them, since sweeps reuse the other faults.
   package let links: [LinkProfile]
   package let resources: ResourceProfile
   package let span: FaultSpan
@@ -27,7 +27,7 @@ package struct FaultContext: Sendable {
   ]
 }
 
-package struct FaultSpan: Sendable {
+package struct FaultSpan: Equatable, Sendable {
   package let duration: Nanoseconds
   package let healAt: Instant
 

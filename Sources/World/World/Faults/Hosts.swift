@@ -2,7 +2,7 @@ import FaultlineLanguage
 import FaultlinePrimitives
 
 /// What the language of scenarios needs to know about a program.
-package struct ProgramTraits: Sendable {
+package struct ProgramTraits: Equatable, Sendable {
   package let name: String
   /// The words that select nodes by their tags.
   package let roles: [Role]
@@ -56,7 +56,7 @@ package struct HostGroup: Hashable, Sendable {
 }
 
 /// The hosts that a scenario may name: its nodes, followed by its clients, and by what else its program needs.
-package struct Hosts: Sendable {
+package struct Hosts: Equatable, Sendable {
   package let nodes: [String]
   package let clients: Int
   /// The names of hosts that are neither.
@@ -83,14 +83,19 @@ package struct Hosts: Sendable {
     self.groups = groups
     var numbers: [String: UInt32] = [:]
     for (number, name) in nodes.enumerated() { numbers[name] = UInt32(number) }
-    for client in 0..<clients { numbers["c\(client + 1)"] = UInt32(nodes.count + client) }
     for (number, name) in self.services.enumerated() { numbers[name] = UInt32(nodes.count + clients + number) }
     self.numbers = numbers
   }
 
   package func groups(_ domain: FailureDomain) -> [HostGroup] { groups[domain] ?? [] }
 
-  package func number(of name: String) -> NodeID? { numbers[name].map(NodeID.init) }
+  package func number(of name: String) -> NodeID? {
+    // The table has no clients, because each point of a sweep would have to enter thousands of them.
+    if let client = Int(name.dropFirst()), client > 0, client <= clients, name == "c\(client)" {
+      return NodeID(UInt32(nodes.count + client - 1))
+    }
+    return numbers[name].map(NodeID.init)
+  }
 
   /// The role of a node is its name without the number at its end.
   package static func role(of node: String) -> String {
