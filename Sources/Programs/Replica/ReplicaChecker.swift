@@ -30,7 +30,9 @@ public struct ReplicaChecker: Checker {
   /// What the checker knows about one node.
   struct View {
     var known = VersionVector()
-    var values = SharedValues()
+    /// The objects when the node came to know these changes.
+    var objects = SharedObjects()
+    var values: SharedValues { SharedValues(objects) }
     /// For each write in flight, the changes that the node knew when it requested the write.
     var writing: [(token: WriteToken, known: VersionVector)] = []
     /// The changes that are certain to be on the node's disk.
@@ -88,7 +90,7 @@ public struct ReplicaChecker: Checker {
     if program.known != views[process].known { learn(program, process, now) }
     // The state is compared again at each timer, because a defect may alter it although the known changes stay the
     // same.
-    if case .timerFired = input { compare(program, process, now) }
+    if case .timerFired = input, program.objects != views[process].objects { compare(program, process, now) }
     if !effects.items.isEmpty { survey(effects, process, now) }
   }
 
@@ -121,7 +123,7 @@ public struct ReplicaChecker: Checker {
     // Changes that were not on the disk are lost, and were never sent to other nodes.
     forget(known, process)
     views[process].known = known
-    views[process].values = SharedValues(program.objects)
+    views[process].objects = program.objects
     views[process].durable = known
     forgetful[process] = false
     compare(program, process, now)
@@ -186,7 +188,10 @@ public struct ReplicaChecker: Checker {
     asked[request.rawValue] = .change(dot)
     let timestamp = timestamp(of: operation, in: program.objects)
     if let timestamp { check(timestamp, after: past, process, now) }
-    let (before, after) = (views[process].values.text, Array(program.objects.text.description.unicodeScalars))
+    let (before, after) = (
+      Array(views[process].objects.text.description.unicodeScalars),
+      Array(program.objects.text.description.unicodeScalars)
+    )
     if after != operation.applied(to: before) {
       record(
         ReplicaInvariant.textKeepsOrder, process, now,
@@ -256,7 +261,7 @@ public struct ReplicaChecker: Checker {
         spreads[place].knownAt[process] = now
       }
     }
-    views[process].values = SharedValues(program.objects)
+    views[process].objects = program.objects
     compare(program, process, now)
   }
 

@@ -16,6 +16,8 @@ struct SharedHistory: Sendable {
     var timestamp: HybridTimestamp?
     /// What the change leaves in a slot. The value is nil for a tombstone.
     var entry: (slot: Slot, value: UInt64?)?
+    /// Equal for the entries of one slot, which can thus be grouped without hashing.
+    var slotNumber = 0
     /// The indices of the changes that it replaces or, if it is a collection, forgets.
     var replaced: [Int] = []
     /// The members for which a collection did not wait.
@@ -28,6 +30,7 @@ struct SharedHistory: Sendable {
   private(set) var made = VersionVector()
   /// For each replica, the indices of its changes. Never iterated, like `neighbors`: the order would not be deterministic.
   private var indices: [ReplicaID: [Int]] = [:]
+  private var slotNumbers: [Slot: Int] = [:]
   /// The characters between which each character was inserted.
   private var neighbors: [Unicode.Scalar: (left: Unicode.Scalar?, right: Unicode.Scalar?)] = [:]
 
@@ -65,6 +68,10 @@ struct SharedHistory: Sendable {
       isReplaced = {
         $0.object == .text && !text.isEmpty && $0.element == text[Int(place % UInt64(text.count))].value
       }
+    }
+    if let slot = change.entry?.slot {
+      change.slotNumber = slotNumbers[slot] ?? slotNumbers.count
+      slotNumbers[slot] = change.slotNumber
     }
     // Nothing replaces a removal from a two-phase set.
     if let slot = change.entry?.slot, slot.object != .twoPhaseSet { isReplaced = { $0 == slot } }
@@ -105,16 +112,22 @@ struct SharedHistory: Sendable {
 
   private func values(of entries: [Int]) -> SharedValues {
     var values = SharedValues()
-    for (slot, indices) in Dictionary(grouping: entries, by: { changes[$0].entry!.slot }) {
-      let written = indices.compactMap { changes[$0].entry!.value }
+    values.slots.reserveCapacity(entries.count)
+    var rest = entries.sorted { changes[$0].slotNumber < changes[$1].slotNumber }[...]
+    while let first = rest.first {
+      let slot = changes[first].entry!.slot
+      let indices = rest.prefix { changes[$0].slotNumber == changes[first].slotNumber }
+      rest = rest[indices.endIndex...]
+      let value: [UInt64]?
       switch slot.object {
       case .register, .map:
         let last = indices.max { changes[$0].timestamp ?? .earliest < changes[$1].timestamp ?? .earliest }
-        values.slots[slot] = last.flatMap { changes[$0].entry!.value }.map { [$0] }
-      case .multiValue: values.slots[slot] = Set(written).sorted()
-      default: values.slots[slot] = written.count == indices.count ? [] : nil
+        value = last.flatMap { changes[$0].entry!.value }.map { [$0] }
+      case .multiValue: value = Set(indices.compactMap { changes[$0].entry!.value }).sorted()
+      default: value = indices.allSatisfy { changes[$0].entry!.value != nil } ? [] : nil
       }
-      if values.slots[slot] == nil, slot.object != .twoPhaseSet { values.tombstones.insert(slot) }
+      values.slots[slot] = value
+      if value == nil, slot.object != .twoPhaseSet { values.tombstones.insert(slot) }
     }
     return values
   }

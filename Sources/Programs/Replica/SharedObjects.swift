@@ -49,6 +49,32 @@ package struct SharedObjects: Document {
 
   package init() {}
 
+  // These two do what `Document` does with `fields`, whose key paths took a sixth of a run.
+
+  @discardableResult
+  package mutating func merge(_ other: SharedObjects) -> Bool {
+    [
+      counter.merge(other.counter), balance.merge(other.balance), set.merge(other.set),
+      register.merge(other.register), map.merge(other.map), growOnlySet.merge(other.growOnlySet),
+      twoPhaseSet.merge(other.twoPhaseSet), removeWinsSet.merge(other.removeWinsSet),
+      multiValue.merge(other.multiValue), nested.merge(other.nested), text.merge(other.text),
+    ].contains(true)
+  }
+
+  package func encode(into writer: inout WireWriter) {
+    counter.encode(into: &writer)
+    balance.encode(into: &writer)
+    set.encode(into: &writer)
+    register.encode(into: &writer)
+    map.encode(into: &writer)
+    growOnlySet.encode(into: &writer)
+    twoPhaseSet.encode(into: &writer)
+    removeWinsSet.encode(into: &writer)
+    multiValue.encode(into: &writer)
+    nested.encode(into: &writer)
+    text.encode(into: &writer)
+  }
+
   /// - Returns: the delta; the bottom value if the operation changes nothing.
   package mutating func perform(_ operation: ReplicaOperation, at time: HybridTimestamp) -> SharedObjects {
     let replica = time.replica

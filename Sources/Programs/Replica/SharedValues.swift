@@ -48,6 +48,7 @@ struct SharedValues: Sendable {
   init(_ objects: SharedObjects) {
     (counter, balance) = (objects.counter.value, objects.balance.value)
     text = Array(objects.text.description.unicodeScalars)
+    slots.reserveCapacity(64 + text.count)
     let sets =
       [(SharedSet.growOnly, objects.growOnlySet.elements, []), (.twoPhase, objects.twoPhaseSet.elements, [])]
       + ([(SharedSet.removeWins, objects.removeWinsSet)]

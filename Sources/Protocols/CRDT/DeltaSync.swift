@@ -86,7 +86,8 @@ import FaultlinePrimitives
       acknowledged + UInt64(entries.count) >= count
     else { return Parcel(incarnation: incarnation, number: count, receiver: nil, state: state) }
     let receiver = ReplicaID(peer, incarnation: known.incarnation)
-    var deltas = entries.suffix(Int(count - acknowledged)).filter { $0.from != receiver }.map(\.delta)
+    let places = entries.indices.suffix(Int(count - acknowledged)).filter { entries[$0].from != receiver }
+    var deltas = places.map { entries[$0].delta }
     // Merges the deltas pairwise, neighbors first. Each change is then copied O(log n) times for n deltas, instead of
     // O(n) times.
     var distance = 1

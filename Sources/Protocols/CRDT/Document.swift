@@ -10,8 +10,9 @@ public protocol Document: CRDT {
   static var fields: [DocumentField<Self>] { get }
 }
 
+// A copy of a struct would retain each closure.
 /// A field of a `Document`.
-public struct DocumentField<Root>: Sendable {
+public final class DocumentField<Root>: Sendable {
   @usableFromInline let merge: @Sendable (inout Root, Root) -> Bool
   @usableFromInline let collect: @Sendable (inout Root, _ stable: Root, _ delta: inout Root) -> Void
   @usableFromInline let decode: @Sendable (inout WireReader, inout Root) throws(WireError) -> Void

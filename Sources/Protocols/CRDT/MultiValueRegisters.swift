@@ -15,7 +15,7 @@ extension SiblingRegister {
   public var siblings: [Sibling<Value>] { store.values.entries.map { Sibling(value: $0.value, dot: $0.key) } }
 
   /// The different values of the siblings, in the same order.
-  public var values: [Value] {
+  @inlinable public var values: [Value] {
     var seen: Set<Value> = []
     return store.values.entries.map(\.value).filter { seen.insert($0).inserted }
   }

@@ -17,7 +17,7 @@ public struct Text: CausalCRDT, CustomStringConvertible {
   public var count: Int { store.count }
 
   /// The text.
-  public var description: String { String(String.UnicodeScalarView(store.runs.lazy.flatMap(\.scalars))) }
+  public var description: String { store.text }
 
   /// - Returns: the delta; the bottom value if `text` is empty.
   /// - Precondition: `index` is from 0 to `count`.

@@ -14,6 +14,12 @@ public struct TextRuns: DotStore {
   public var isEmpty: Bool { runs.isEmpty }
   public var dots: CausalContext { CausalContext(runs.lazy.map(\.span)) }
 
+  var text: String {
+    var text = ""
+    for run in runs { text.unicodeScalars.append(contentsOf: run.scalars) }
+    return text
+  }
+
   /// - Precondition: the run comes after all others.
   mutating func append(_ run: TextRun) {
     count += run.count
@@ -155,7 +161,7 @@ extension TextRuns {
       }
       writer.write(varint: run.count)
     }
-    String(String.UnicodeScalarView(runs.lazy.flatMap(\.scalars))).encode(into: &writer)
+    text.encode(into: &writer)
   }
 
   public static func decode(from reader: inout WireReader) throws(WireError) -> TextRuns {

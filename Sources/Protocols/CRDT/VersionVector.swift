@@ -29,7 +29,12 @@ public struct VersionVector: Sendable {
 
   /// Whether this vector contains all changes that the other one contains.
   public func covers(_ other: VersionVector) -> Bool {
-    other.counts.entries.allSatisfy { $0.value <= self[$0.key] }
+    var place = 0
+    for entry in other.counts.entries {
+      while place < counts.count, counts.entries[place].key < entry.key { place += 1 }
+      guard counts.holds(entry.key, at: place), entry.value <= counts.entries[place].value else { return false }
+    }
+    return true
   }
 
   /// The part of this value that would change `known` in a merge.
@@ -43,7 +48,7 @@ public struct VersionVector: Sendable {
 extension VersionVector: CRDT {
   @discardableResult
   public mutating func merge(_ other: VersionVector) -> Bool {
-    counts.join(other.counts) { max($1 ?? 0, $2 ?? 0) }
+    !covers(other) && counts.join(other.counts) { max($1 ?? 0, $2 ?? 0) }
   }
 
   public var wireSize: Int { counts.wireSize }

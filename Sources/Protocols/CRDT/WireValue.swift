@@ -23,14 +23,14 @@ extension WireValue {
   }
 
   /// The encoded value.
-  public var bytes: [UInt8] {
-    var writer = WireWriter()
+  @inlinable public var bytes: [UInt8] {
+    var writer = WireWriter(capacity: 512)
     encode(into: &writer)
     return writer.bytes
   }
 
-  public var wireSize: Int { bytes.count }
-  public func fold(into digest: inout Digest) { digest.fold(bytes: bytes) }
+  @inlinable public var wireSize: Int { bytes.count }
+  @inlinable public func fold(into digest: inout Digest) { digest.fold(bytes: bytes) }
 }
 
 extension UInt64: WireValue {

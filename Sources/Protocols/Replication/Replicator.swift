@@ -41,10 +41,11 @@ public struct Replicator<State: CRDT>: Sendable {
   /// The author of this replica's changes.
   public let id: ReplicaID
   /// The state with its version. Storing it replaces all deltas that were stored before.
-  public private(set) var snapshot = Versioned<State>()
-  private let members: [NodeID]
+  @inlinable public var snapshot: Versioned<State> { current }
+  @usableFromInline var current = Versioned<State>()
+  @usableFromInline let members: [NodeID]
   @usableFromInline let settings: ReplicatorSettings
-  private var clock = HybridClock()
+  @usableFromInline var clock = HybridClock()
   @usableFromInline var sync: DeltaSync<Versioned<State>>
   private var candidate: Candidate?
 
@@ -52,19 +53,19 @@ public struct Replicator<State: CRDT>: Sendable {
   ///   - id: has a higher incarnation each time that the node starts.
   ///   - members: all nodes of the group, including this one.
   ///   - stored: the last snapshot that was stored and all later deltas, or a part of them without a gap.
-  public init(
+  @inlinable public init(
     _ id: ReplicaID, members: [NodeID], settings: ReplicatorSettings = ReplicatorSettings(),
     stored: [Versioned<State>] = []
   ) {
     precondition(members.contains(id.node) && Set(members).count == members.count, "each member is listed once")
     (self.id, self.members, self.settings) = (id, members, settings)
     sync = DeltaSync(incarnation: id.incarnation, capacity: settings.deltas)
-    for delta in stored { snapshot.merge(delta) }
-    if let latest = snapshot.latest { clock.receive(latest) }
+    for delta in stored { current.merge(delta) }
+    if let latest = current.latest { clock.receive(latest) }
   }
 
   /// The value with all changes that this replica knows.
-  public var state: State { snapshot.state }
+  @inlinable public var state: State { current.state }
 
   // MARK: Changes
 
@@ -75,11 +76,13 @@ public struct Replicator<State: CRDT>: Sendable {
   ///   - body: is given the state and the timestamp of the change, whose `replica` is `id`. It returns the delta of all that it has done.
   /// - Returns: the delta to store; nil if nothing has changed.
   @discardableResult
-  public mutating func change(at wall: Instant, _ body: (inout State, HybridTimestamp) -> State) -> Versioned<
-    State
-  >? {
+  @inlinable public mutating func change(at wall: Instant, _ body: (inout State, HybridTimestamp) -> State)
+    -> Versioned<
+      State
+    >?
+  {
     let timestamp = clock.tick(wall, id)
-    return record(body(&snapshot.state, timestamp), at: timestamp)
+    return record(body(&current.state, timestamp), at: timestamp)
   }
 
   /// Changes one field of a document. `body` returns the field's delta.
@@ -90,11 +93,11 @@ public struct Replicator<State: CRDT>: Sendable {
     change(at: wall) { state, timestamp in state.update(field) { body(&$0, timestamp) } }
   }
 
-  private mutating func record(_ change: State, at timestamp: HybridTimestamp?) -> Versioned<State>? {
+  @inlinable mutating func record(_ change: State, at timestamp: HybridTimestamp?) -> Versioned<State>? {
     guard change != State() else { return nil }
     var delta = Versioned<State>()
-    (delta.state, delta.latest, snapshot.latest) = (change, timestamp, timestamp ?? snapshot.latest)
-    delta.known[id] = snapshot.known.next(id).number
+    (delta.state, delta.latest, current.latest) = (change, timestamp, timestamp ?? current.latest)
+    delta.known[id] = current.known.next(id).number
     sync.record(delta)
     return delta
   }
@@ -103,7 +106,7 @@ public struct Replicator<State: CRDT>: Sendable {
 
   /// The next message for a peer. Send one to each peer from time to time, even if nothing has changed: it also confirms tombstones.
   @inlinable public func message(for peer: NodeID) -> SyncMessage<State> {
-    let parcel = sync.parcel(for: peer, of: snapshot)
+    let parcel = sync.parcel(for: peer, of: current)
     return message(
       to: peer, parcel.receiver == nil && settings.catchUp == .digest ? .digestRequest : .parcel(parcel))
   }
@@ -112,7 +115,7 @@ public struct Replicator<State: CRDT>: Sendable {
   ///
   /// - Returns: the delta to store if the state has changed, and the message to send back if there is one.
   @discardableResult
-  public mutating func receive(_ message: SyncMessage<State>) -> (
+  @inlinable public mutating func receive(_ message: SyncMessage<State>) -> (
     delta: Versioned<State>?, reply: SyncMessage<State>?
   ) {
     let sender = message.sender
@@ -122,7 +125,7 @@ public struct Replicator<State: CRDT>: Sendable {
     switch message.content {
     case .parcel(let parcel):
       guard sync.canMerge(parcel) else { return (nil, nil) }
-      let isNew = snapshot.merge(parcel.state)
+      let isNew = current.merge(parcel.state)
       if isNew { sync.record(parcel.state, from: sender) }
       if let latest = parcel.state.latest { clock.receive(latest) }
       return (
@@ -137,7 +140,7 @@ public struct Replicator<State: CRDT>: Sendable {
       state.encodeDigest(into: &writer)
       return (nil, self.message(to: sender.node, .digest(writer.bytes)))
     case .digest(let digest):
-      var (reader, difference) = (WireReader(digest), snapshot)
+      var (reader, difference) = (WireReader(digest), current)
       difference.state = (try? state.difference(fromDigest: &reader)) ?? state
       return (
         nil, self.message(to: sender.node, .parcel(sync.parcel(completing: sender.incarnation, with: difference)))
@@ -145,8 +148,8 @@ public struct Replicator<State: CRDT>: Sendable {
     }
   }
 
-  @usableFromInline func message(to peer: NodeID, _ content: SyncMessage<State>.Content) -> SyncMessage<State> {
-    SyncMessage(from: id, to: peer, known: snapshot.known, content)
+  @inlinable func message(to peer: NodeID, _ content: SyncMessage<State>.Content) -> SyncMessage<State> {
+    SyncMessage(from: id, to: peer, known: current.known, content)
   }
 
   // MARK: Garbage collection
@@ -157,8 +160,8 @@ public struct Replicator<State: CRDT>: Sendable {
   /// A member confirms a state if it knows that state, and if this replica has all changes that the member had by then. Its other
   /// changes are made after it learned of the tombstones, so that they need none (causal stability: Baquero, Almeida and Shoker, "Pure
   /// operation-based replicated data types", 2017, section 5.2).
-  private mutating func confirm(by member: NodeID, knowing known: VersionVector) {
-    guard let wanted = candidate?.snapshot.known, known.covers(wanted), snapshot.known.covers(known) else { return }
+  @usableFromInline mutating func confirm(by member: NodeID, knowing known: VersionVector) {
+    guard let wanted = candidate?.snapshot.known, known.covers(wanted), current.known.covers(known) else { return }
     candidate?.waiting.removeAll { $0 == member }
   }
 
@@ -175,17 +178,17 @@ public struct Replicator<State: CRDT>: Sendable {
     var delta: Versioned<State>?
     if let age = settings.collectAfter, let candidate {
       guard now - candidate.since >= age else { return nil }
-      delta = record(snapshot.state.collect(stable: candidate.snapshot.state), at: nil)
+      delta = record(current.state.collect(stable: candidate.snapshot.state), at: nil)
     } else if let waiting = candidate?.waiting, let stable = candidate?.snapshot.state {
       guard waiting.count * 2 < members.count else { return nil }
       let since = candidate?.majoritySince ?? now
       candidate?.majoritySince = since
       guard waiting.isEmpty || settings.evictAfter.map({ now - since >= $0 }) == true else { return nil }
-      delta = record(snapshot.state.collect(stable: stable), at: nil)
+      delta = record(current.state.collect(stable: stable), at: nil)
     }
     candidate =
       state.tombstones > 0
-      ? Candidate(snapshot: snapshot, waiting: members.filter { $0 != id.node }, since: now) : nil
+      ? Candidate(snapshot: current, waiting: members.filter { $0 != id.node }, since: now) : nil
     return delta
   }
 }

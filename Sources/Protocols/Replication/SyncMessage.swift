@@ -18,15 +18,15 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
   /// The node that it is for. Any other one ignores it, because it may lack the deltas before those in the message.
   public let receiver: NodeID
   /// All changes that the sender has stored.
-  package let known: VersionVector
-  package let content: Content
+  @usableFromInline package let known: VersionVector
+  @usableFromInline package let content: Content
 
-  package init(from sender: ReplicaID, to receiver: NodeID, known: VersionVector, _ content: Content) {
+  @inlinable package init(from sender: ReplicaID, to receiver: NodeID, known: VersionVector, _ content: Content) {
     (self.sender, self.receiver, self.known, self.content) = (sender, receiver, known, content)
   }
 
   /// 0 for deltas, 1 for a whole state, and then the other cases in their order.
-  package var kind: UInt8 {
+  @inlinable package var kind: UInt8 {
     switch content {
     case .parcel(let parcel): parcel.receiver == nil ? 1 : 0
     case .acknowledgement: 2
@@ -38,7 +38,7 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
   /// Encodes the message.
   ///
   /// - Parameter compressed: whether a message of more than 256 bytes is compressed with zlib.
-  public func encoded(compressed: Bool = true) -> [UInt8] {
+  @inlinable public func encoded(compressed: Bool = true) -> [UInt8] {
     var writer = WireWriter(capacity: 256)
     writer.write(kind)
     sender.encode(into: &writer)
@@ -53,8 +53,11 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
     case .digest(let digest): writer.write(digest)
     }
     let plain = writer.bytes
-    guard compressed, plain.count > 256 else { return plain }
-    return [plain, Frame.wrap(plain, as: "SYNC", level: 6)].min { $0.count < $1.count } ?? plain
+    return compressed && plain.count > 256 ? Self.compress(plain) : plain
+  }
+
+  @usableFromInline static func compress(_ plain: [UInt8]) -> [UInt8] {
+    [plain, Frame.wrap(plain, as: "SYNC", level: 6)].min { $0.count < $1.count } ?? plain
   }
 
   /// Decodes a message, whether it is compressed or not.

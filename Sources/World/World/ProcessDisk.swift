@@ -138,14 +138,14 @@ import FaultlineStorage
   }
 
   /// Replaced files get their new content.
-  @usableFromInline mutating func syncNames() {
+  @inlinable mutating func syncNames() {
     for (file, content) in renames { replace(file, with: content) }
     renames.removeAll(keepingCapacity: true)
     for file in durable.indices where !durable[file].isEmpty { isNamed |= 1 << UInt8(file) }
     if isNamed != 0 { isNew = false }
   }
 
-  mutating func replace(_ file: FileID, with content: FileContent<Record>) {
+  @usableFromInline mutating func replace(_ file: FileID, with content: FileContent<Record>) {
     durable[Int(file.rawValue)] = content
     isNamed |= 1 << UInt8(file.rawValue)
     if !damagedRecords.isEmpty { damagedRecords.removeAll { $0.file == file } }
@@ -175,7 +175,7 @@ import FaultlineStorage
 
   init(_ records: ContiguousArray<Record>) { self.records = records }
 
-  @usableFromInline var isEmpty: Bool { records.isEmpty }
+  @inlinable var isEmpty: Bool { records.isEmpty }
 
   @inlinable
   var count: Int { records.count }
