@@ -10,6 +10,13 @@ package struct ClientMeasures {
   let scenario: Scenario
   let recording: Recording
   let end: Instant
+  /// All operations, in the order in which they ended.
+  let operations: [Operation]
+
+  init(scenario: Scenario, recording: Recording, end: Instant) {
+    (self.scenario, self.recording, self.end) = (scenario, recording, end)
+    operations = Self.operations(in: recording.history)
+  }
 
   /// When the last fault ended, or when the core was healed. The start of the run if there was no fault; nil if a fault
   /// is still active.
@@ -65,12 +72,11 @@ package struct ClientMeasures {
     Value.text($0.name.description)
   }
 
-  /// All operations, in the order in which they ended.
-  var operations: [Operation] {
+  private static func operations(in history: [HistoryEvent]) -> [Operation] {
     // Only used for lookups, never iterated.
     var open: [UInt64: (at: Instant, isLocal: Bool, place: Int)] = [:]
     var operations: [Operation] = []
-    for (place, event) in recording.history.enumerated() {
+    for (place, event) in history.enumerated() {
       switch event.kind {
       case .invoke:
         let isLocal = event.fields.contains { $0.name == "consistency" && Self.localReads.contains($0.value) }
@@ -95,7 +101,7 @@ package struct ClientMeasures {
 
   /// - Parameter kinds: the operations that are measured.
   func clientFigures(of kinds: Scenario.Operations = .all) -> [Figures] {
-    let operations = self.operations.filter { kinds.contains($0.name.description) }
+    let operations = kinds == .all ? operations : operations.filter { kinds.contains($0.name.description) }
     let successes = operations.filter { $0.outcome == .ok }
     let ended = operations.count { $0.outcome != nil }
     let share = ended == 0 ? [] : [100 * Double(successes.count) / Double(ended)]

@@ -176,9 +176,13 @@ extension Raft {
   public var majorityHeardAt: Instant? {
     guard role == .leader else { return nil }
     if quorum.isMet({ $0 == position }) { return .never }
-    return progress.map(\.heardAt).sorted(by: >).first { moment in
-      quorum.isMet { $0 == position || progress[$0].heardAt >= moment }
+    var latest: Instant?
+    for member in progress.indices {
+      let moment = progress[member].heardAt
+      if let latest, moment <= latest { continue }
+      if quorum.isMet({ $0 == position || progress[$0].heardAt >= moment }) { latest = moment }
     }
+    return latest
   }
 
   /// Whether the leader can still commit entries. Its own disk counts like a follower's answer: if the disk hangs, the

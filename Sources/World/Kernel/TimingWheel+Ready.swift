@@ -15,6 +15,7 @@ extension TimingWheel {
   /// entries, the run is put back into buckets, relative to the cursor. O(shortRun) amortized: a run is only longer if
   /// the additional entries were pushed into it, or if all of its entries have the same time and none has to move.
   @usableFromInline mutating func enterReady(_ entry: Entry) {
+    if enterAtFront(entry) { return }
     forgetPassed()
     var position = ready.count
     let lowest = Swift.max(readyHead, position - TimingWheel.shortRun)
@@ -28,6 +29,21 @@ extension TimingWheel {
     } else {
       ready.insert(entry, at: position)
     }
+  }
+
+  /// A message is due before most timers. It takes the room of an entry that has left, so that the timers need not move. Returns false
+  /// if there is no such room, or if the entry belongs into the later half of the run.
+  private mutating func enterAtFront(_ entry: Entry) -> Bool {
+    let middle = readyHead + Swift.min((ready.count - readyHead) / 2, TimingWheel.shortRun)
+    guard readyHead > 0, middle < ready.count, entry.time < ready[middle].time else { return false }
+    readyHead -= 1
+    var position = readyHead
+    while ready[position + 1].time <= entry.time {
+      ready[position] = ready[position + 1]
+      position += 1
+    }
+    ready[position] = entry
+    return true
   }
 
   /// Removes entries that have left. Otherwise a run that is refilled as fast as it empties would grow forever.

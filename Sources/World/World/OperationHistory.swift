@@ -58,12 +58,16 @@ import FaultlineTelemetry
     var events: [HistoryEvent] = []
     events.reserveCapacity(lines.count + open.count)
     var (responses, lost) = (responses.all.makeIterator(), 0)
+    var names: [UInt64: StaticText] = [:]
     for line in lines.all {
-      let request = request(line.number)
+      var name = line.fact == .invoked ? nil : names.removeValue(forKey: line.number)
       var kind = HistoryEvent.Kind.invoke
       var fields: [(name: StaticText, value: Value)]
       switch line.fact {
-      case .invoked: fields = request.arguments
+      case .invoked:
+        let request = request(line.number)
+        (name, fields) = (request.name, request.arguments)
+        names[line.number] = name
       case .answered:
         guard let response = responses.next() else { preconditionFailure("each answered operation has a response") }
         (kind, fields) = (.outcome(response.kind), response.results)
@@ -74,7 +78,8 @@ import FaultlineTelemetry
       }
       events.append(
         HistoryEvent(
-          operation: line.number, kind: kind, at: line.at, process: Int(line.process), name: request.name,
+          operation: line.number, kind: kind, at: line.at, process: Int(line.process),
+          name: name ?? request(line.number).name,
           fields: fields.map { .init(name: $0.name, value: $0.value) }))
     }
     for operation in open {
@@ -108,5 +113,10 @@ import FaultlineTelemetry
   }
 
   /// A copy of all elements. Generic code reads it much faster than the chunks.
-  var all: [Element] { (full + [last]).reduce(into: []) { $0.append(contentsOf: $1) } }
+  var all: [Element] {
+    var all: [Element] = []
+    all.reserveCapacity(count)
+    for chunk in full + [last] { all += chunk }
+    return all
+  }
 }

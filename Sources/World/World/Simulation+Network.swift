@@ -100,7 +100,9 @@ extension Simulation {
     let isStream = profile.transport == .stream
     if isStream, !links.links[number].isConnected, !prepare(delivery, number) { return }
     if links.links[number].isFaulty || choices.someAreFixed {
-      guard passesPartitions(delivery, kind: kind), !dropOrCorrupt(delivery, key, ordinal, kind) else { return }
+      guard passesPartitions(delivery, kind: kind) else { return }
+      let mayDrop = links.links[number].dropsOrCorrupts || choices.someAreFixed
+      if mayDrop, dropOrCorrupt(delivery, key, ordinal, kind) { return }
     }
     if !profile.loss.isZero || choices.someAreFixed, choices.choose(.loss, key, ordinal, chance: profile.loss) {
       drop(.loss)
@@ -146,7 +148,6 @@ extension Simulation {
     _ delivery: Delivery<P.Message>, _ key: Entities, _ ordinal: UInt64, _ kind: UInt8
   ) -> Bool {
     let number = Int(delivery.link)
-    guard links.links[number].dropsOrCorrupts || choices.someAreFixed else { return false }
     let profile = links.links[number].profile
     let (from, to) = (links.links[number].from, links.links[number].to)
     if choices.choose(.filter, key, ordinal, chance: profile.drop) {

@@ -24,12 +24,16 @@ extension RaftChecker {
 
   private func lastSeen(in log: borrowing LogChain, upTo last: LogIndex = .max) -> SeenConfiguration? {
     let end = min(last, log.count)
-    var last: SeenConfiguration?
-    for seen in configurations
-    where seen.index <= end && seen.index > (last?.index ?? 0) && log.hash(at: seen.index) == seen.hash {
-      last = seen
+    var (found, highest) = (Int?.none, LogIndex(0))
+    // Later ones usually have higher indices, so that few hashes are compared.
+    for place in configurations.indices.reversed() {
+      let index = configurations[place].index
+      guard index > 0, index >= highest, index <= end, log.hash(at: index) == configurations[place].hash else {
+        continue
+      }
+      (found, highest) = (place, index)
     }
-    return last
+    return found.map { configurations[$0] }
   }
 
   /// Whether `isSo` is true for a majority of the voters in the configuration of `process`, and for both majorities in
