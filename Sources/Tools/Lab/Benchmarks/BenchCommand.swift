@@ -21,10 +21,6 @@ struct BenchCommand: ParsableCommand {
   var runs = 7
 
   @Option(
-    help: ArgumentHelp("The source of the C++ reference; by default that of this package.", valueName: "file"))
-  var referenceSource: String?
-
-  @Option(
     help: ArgumentHelp(
       "A trace from josephg/editing-traces, for the rows that begin with crdt/text.", valueName: "file"))
   var editingTrace: String?
@@ -33,7 +29,7 @@ struct BenchCommand: ParsableCommand {
     [
       EventQueueBenchmark(), DigestBenchmark(), SimulationBenchmark(), CommitBenchmark(), SnapshotBenchmark(),
       MeshBenchmark(), CRDTBenchmark(), GuestBenchmark(), ServerBenchmark(), LinearizabilityBenchmark(),
-      TransactionBenchmark(), TelemetryBenchmark(),
+      TransactionBenchmark(), TelemetryBenchmark(), ScenarioBenchmark(),
     ]
   }
 

@@ -31,15 +31,16 @@ struct CommitBenchmark: BenchmarkGroup {
   private func commits(
     _ row: String, _ options: BenchCommand, clients: Int, inFlight: Int, checked: Bool
   ) throws -> Benchmark {
-    var speeds: [Double] = []
     var batch = 0.0
-    for _ in 0..<options.runs {
+    let result = try ReferenceProgram.againstFixture(
+      row, unit: "commits/CPU s", inFlight: clients * inFlight, runs: options.runs
+    ) {
       let cost = try run(clients: clients, inFlight: inFlight, checked: checked, seconds: inFlight == 1 ? 400 : 20)
-      speeds.append(cost.commits / (cost.nanoseconds / 1e9))
       batch = cost.batch
+      return cost.commits / (cost.nanoseconds / 1e9)
     }
     complain("\(row): \(batch.formatted(.number.precision(.fractionLength(1)))) entries in the mean AppendEntries")
-    return Benchmark(name: row, value: median(speeds), unit: "commits/CPU s", moreIsBetter: true)
+    return result
   }
 
   /// Measures the peak memory of a run with three million commits.

@@ -11,11 +11,7 @@ struct EventQueueBenchmark: BenchmarkGroup {
 
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
     let pending = Int(row.split(separator: "/")[2])!
-    let folder = FileManager.default.temporaryDirectory
-      .appendingPathComponent("faultline-bench-\(UUID().uuidString)")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let reference = ReferenceProgram(source: options.referenceSource, in: folder)
+    let reference = ReferenceProgram("priority_queue.cpp", options: ["-std=c++17"], needing: "g++")
 
     var costs: [Double] = []
     var referenceCosts: [Double] = []

@@ -12,6 +12,7 @@ struct MeshBenchmark: BenchmarkGroup {
   ]
   let longRows = [
     "mesh/links-10000", "mesh/geometric-10000", "mesh/healing-10000", "mesh/world-10000", "mesh/world-long-10000",
+    "mesh/event-10000",
   ]
 
   /// Measures simulated seconds per second of CPU time, with all checks on; the median of several runs.
@@ -28,17 +29,25 @@ struct MeshBenchmark: BenchmarkGroup {
         Self.routed(nodes, on: "{small_world: {shortcuts: 2}}", more: healing, isLong: parts[1] == "long")
       default: Self.routed(nodes, more: healing)
       }
-    let scenario = try ScenarioReader.read(text: text, file: "benchmark.yaml")
-    var speeds: [Double] = []
-    for _ in 0..<options.runs {
-      var result: RunResult?
-      let cost = ProcessClock.nanoseconds { result = try? Run(scenario, telemetry: .off).perform() }
-      guard let result, result.verdict == .pass else {
-        throw ReferenceError(message: "\(row): the run did not end well")
-      }
-      speeds.append(scenario.duration.seconds / (cost / 1e9))
+    guard parts[0] == "mesh/event" else {
+      let speeds = try (0..<options.runs).map { _ in try Self.run(text, row).speed }
+      return Benchmark(name: row, value: median(speeds), unit: "simulated s/CPU s", moreIsBetter: true)
     }
-    return Benchmark(name: row, value: median(speeds), unit: "simulated s/CPU s", moreIsBetter: true)
+    let costs = try (0..<options.runs).map { _ in
+      try (large: Self.run(text, row).eventCost, small: Self.run(Self.routed(100, more: healing), row).eventCost)
+    }
+    return Benchmark(
+      name: row, value: median(costs.map(\.large)), unit: "ns/event", reference: median(costs.map(\.small)))
+  }
+
+  private static func run(_ text: String, _ row: String) throws -> (speed: Double, eventCost: Double) {
+    let scenario = try ScenarioReader.read(text: text, file: "benchmark.yaml")
+    var result: RunResult?
+    let cost = ProcessClock.nanoseconds { result = try? Run(scenario, telemetry: .off).perform() }
+    guard let result, result.verdict == .pass else {
+      throw ReferenceError(message: "\(row): the run did not end well")
+    }
+    return (scenario.duration.seconds / (cost / 1e9), cost / Double(result.events))
   }
 
   /// A full mesh in which each node sends one probe per second, and three nodes crash.

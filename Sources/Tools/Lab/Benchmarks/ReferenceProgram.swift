@@ -2,9 +2,10 @@ import FaultlineExperiments
 import FaultlineSystem
 import Foundation
 
-/// A reference program in C++, which is compiled when the benchmark starts, and runs as a separate process.
-struct ReferenceProgram {
-  private let executable: URL
+/// A reference program in C or C++, which is compiled when the benchmark starts, and runs as a separate process.
+final class ReferenceProgram {
+  private let executable = FileManager.default.temporaryDirectory.appendingPathComponent(
+    "faultline-bench-\(UUID().uuidString)")
 
   /// The result of one run.
   struct Answer {
@@ -15,20 +16,37 @@ struct ReferenceProgram {
 
   /// Returns nil, after a message on standard error, if there is no source or no compiler. The rows then have no
   /// reference.
-  init?(source: String?, in folder: URL) {
-    guard let source = source.map({ URL(fileURLWithPath: $0) }) ?? Self.findSource("priority_queue.cpp"),
-      FileManager.default.fileExists(atPath: source.path)
+  init?(_ name: String, options: [String], needing packages: String) {
+    guard let source = Self.findSource(name),
+      (try? Self.run([name.hasSuffix(".c") ? "cc" : "c++", "-O3", "-o", executable.path, source.path] + options))
+        != nil
     else {
-      complain("the reference's source was not found; see --reference-source")
+      complain(
+        "there is no reference, because \(name) could not be compiled; it needs the sources of Faultline, and \(packages)"
+      )
       return nil
     }
-    executable = folder.appendingPathComponent("priority_queue")
-    for compiler in ["g++", "clang++"] {
-      let arguments = [compiler, "-O3", "-std=c++17", "-o", executable.path, source.path]
-      if (try? Self.run(arguments)) != nil { return }
+  }
+
+  deinit { try? FileManager.default.removeItem(at: executable) }
+
+  /// Measures a speed in turn with that of the fixture of canonical/raft.
+  ///
+  /// - Parameter inFlight: the number of commands; 0 for an idle cluster.
+  static func againstFixture(_ row: String, unit: String, inFlight: Int, runs: Int, _ speed: () throws -> Double)
+    throws -> Benchmark
+  {
+    let fixture = ReferenceProgram("raft_fixture.c", options: ["-lraft"], needing: "libraft-dev 0.15")
+    var (own, theirs): ([Double], [Double]) = ([], [])
+    for _ in 0..<runs {
+      own.append(try speed())
+      if let answer = try fixture?.run(pending: inFlight, events: inFlight == 0 ? 3_000 : 20_000) {
+        theirs.append(1e9 / answer.cost)
+      }
     }
-    complain("neither g++ nor clang++ could compile \(source.path); no reference")
-    return nil
+    return Benchmark(
+      name: row, value: median(own), unit: unit, reference: theirs.isEmpty ? nil : median(theirs),
+      moreIsBetter: true)
   }
 
   func run(pending: Int, events: Int) throws -> Answer {
@@ -50,11 +68,13 @@ struct ReferenceProgram {
     return numbers
   }
 
-  /// Finds the source in the package from which this executable was built. `.build/…` is below the package's folder.
-  private static func findSource(_ name: String) -> URL? {
+  private static func findSource(_ name: String) -> URL? { find("Sources/Tools/Lab/Benchmarks/Reference/\(name)") }
+
+  /// Finds a file or a folder in the package from which this executable was built. `.build/…` is below the package's folder.
+  static func find(_ path: String) -> URL? {
     var folder = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
     while folder.path != "/" {
-      let source = folder.appendingPathComponent("Sources/Tools/Lab/Benchmarks/Reference/\(name)")
+      let source = folder.appendingPathComponent(path)
       if FileManager.default.fileExists(atPath: source.path) { return source }
       folder.deleteLastPathComponent()
     }

@@ -40,9 +40,9 @@ struct SimulationBenchmark: BenchmarkGroup {
 
   /// Measures simulated seconds per second of CPU time.
   private func idle(_ options: BenchCommand) throws -> Benchmark {
-    var speeds: [Double] = []
-    for _ in 0..<options.runs { speeds.append(try speed(digests: true)) }
-    return Benchmark(name: "simulation/idle", value: median(speeds), unit: "simulated s/CPU s", moreIsBetter: true)
+    try ReferenceProgram.againstFixture(
+      "simulation/idle", unit: "simulated s/CPU s", inFlight: 0, runs: options.runs
+    ) { try speed(digests: true) }
   }
 
   private func speed(digests: Bool) throws -> Double {
