@@ -16,7 +16,7 @@ struct TemplateTests {
     return try ComposeProject(
       """
       services:
-        a: {image: ./root, command: /start, scale: 2, volumes: ['./test:/opt/antithesis/test/v1/main:ro']}
+        a: {image: ./root, command: /start, scale: 2, environment: [ANTITHESIS_OUTPUT_DIR=/tmp], volumes: ['./test:/opt/antithesis/test/v1/main:ro']}
         db: {image: ./root, command: sh -c 'echo say db; exec httpd -f'}
       """, files: files)
   }

@@ -77,7 +77,9 @@ extension ServerSettings {
         usual["HOSTNAME"] = hostname ?? "${name}"
         usual.merge(image.environment.mapValues(\.withoutPlaceholders)) { $1 }
       }
-      return environment.merging(usual) { own, _ in own }
+      // Assertions in any other file would be lost in silence.
+      let forced = MachineImage.environment.filter { $0.key.hasPrefix("ANTITHESIS_") }
+      return environment.merging(usual) { own, _ in own }.merging(forced) { $1 }
     }
 
     /// Clients have the image of their servers, without its volumes. A ready client needs Python, which few images have.

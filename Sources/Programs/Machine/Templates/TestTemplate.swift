@@ -53,7 +53,9 @@ extension ServerSettings {
     return try commands.sorted { $0.key < $1.key }.map { name, commands in
       guard commands.contains(where: { $0.kind.isDriver || $0.kind == .anytime }) else {
         throw ProcessError(
-          description: "the template \(quoted(name)) has nothing to run; expected a driver or an anytime_ command")
+          description:
+            "the template \(quoted(name)) has nothing to run; expected a driver or an anytime_ command, or another name in cluster.server.template"
+        )
       }
       return TestTemplate(name: name, commands: commands)
     }
