@@ -1,0 +1,32 @@
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSearch
+import FaultlineWorld
+import Testing
+
+@Suite("Patterns of faults")
+struct FaultPatternTests {
+  /// The reader drops a fault that it does not understand, so that a wrong pattern would only find less.
+  @Test("Every second one of the first runs has a pattern, with all of its faults", arguments: UInt64(1)...5)
+  func opening(seed: UInt64) throws {
+    let text = """
+      faultline: 1
+      name: a
+      duration: 20s
+      cluster: {nodes: 3, program: server, server: {command: redis-server, client: {ready: redis}}}
+      workload: {type: lock, clients: 3, think: 100ms}
+      hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}]}
+      expect: [safety]
+      """
+    let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
+    let corpus = Corpus([point], seed: seed, isGuided: false)
+    let kinds = stride(from: 1, to: 16, by: 2).map { number in
+      Set(point.scenario(of: corpus.order(number).trial).faults.flatMap(\.actions).map(\.kind))
+    }
+    let expected: [Set<String>] = [
+      ["pause"], ["damage", "crash"], ["power"], ["partition"], ["partition", "power"], ["latency"], ["pause"],
+      ["run", "power"],
+    ]
+    #expect(kinds == expected)
+  }
+}
