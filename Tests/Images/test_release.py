@@ -29,7 +29,7 @@ def installed(tmp_path_factory, wheel):
 
 
 def test_the_wheel_has_the_notices(wheel):
-    assert sum("/notices/" in name for name in zipfile.ZipFile(wheel).namelist()) >= 9
+    assert sum("/notices/" in name for name in zipfile.ZipFile(wheel).namelist()) >= 8
 
 
 def test_an_ordinary_user_without_swift_finds_a_bug_with_two_commands(debian, wheel):

@@ -137,8 +137,10 @@ package struct ImageCache {
       "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", compression,
       address,
       "oci:\(work)/layout:image")
+    // Only whole lines of the output are read, and this one has no end.
     return try tool(
-      "skopeo", "--tmpdir", work, "inspect", "--config", "--raw", "--tls-verify=\(!isLoopback)", address)
+      "sh", "-c", #""$0" "$@" && echo"#, "skopeo", "--tmpdir", work, "inspect", "--config", "--raw",
+      "--tls-verify=\(!isLoopback)", address)
   }
 
   /// Returns the digest.
