@@ -79,8 +79,6 @@ func tests(
 let base: [Target] = [
   .systemLibrary(name: module("CPrefetch"), path: "Sources/Base/CPrefetch"),
   .systemLibrary(name: module("CZlib"), path: "Sources/Base/CZlib", providers: [.apt(["zlib1g-dev"])]),
-  .systemLibrary(name: module("CSQLite"), path: "Sources/Base/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
-  target("Base/SQL", "CSQLite"),
   target("Base/Primitives", "CPrefetch"),
   target("Base/Compression", "CZlib"),
   target("Base/Telemetry", "Primitives"),
@@ -137,6 +135,9 @@ let programs: [Target] = [
 
 let experiments: [Target] = [
   .systemLibrary(name: module("CMalloc"), path: "Sources/Experiments/CMalloc"),
+  .systemLibrary(
+    name: module("CSQLite"), path: "Sources/Experiments/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
+  target("Experiments/SQL", "CSQLite"),
   target("Experiments/ScenarioLanguage", "Scenarios System", [yams]),
   target("Experiments/Experiments", "Kernel Histories ScenarioLanguage Compression"),
   target("Experiments/Search", "Experiments CMalloc"),
