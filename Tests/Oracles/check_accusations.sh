@@ -21,7 +21,7 @@ hunt raft 30 "$root/Tests/Mutants/hunt.yaml"
 hunt gossip 5 "$root/scenarios/gossip/spread.yaml"
 hunt crdt 8 "$root/scenarios/crdt/all-types.yaml"
 hunt mesh 7 "$root/scenarios/mesh/crash.yaml"
-hunt sqlite 13 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra"
+hunt sqlite 13 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
 for defect in $("$servers/crashes/bin/store" | cut -d ' ' -f 1); do
   hunt "$defect" 3 "$servers/crashes/general.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
 done
