@@ -266,6 +266,7 @@ struct ComposeTests {
       secrets: {word: {file: word}}
       """, files: ["src/start": "cat /run/secrets/word; sleep 99", "word": "say it\n"])
     #expect(try project.run().status == 0 && project.said() == ["it", "it"])
+    #expect(try project.run().errors.contains("a1, a2: other nodes do not see changes of /app,"))
   }
 
   @Test("A file cannot take the place of a folder that the machine needs")

@@ -68,6 +68,13 @@ extension ServerSettings {
       var notes = files.unprotected.filter { !mounts.contains($0) }.map {
         "programs can write in their copy of \($0), although it is read-only"
       }
+      for volume in program.container.volumes where !volume.isReadOnly && !volume.source.isEmpty {
+        let users = nodes.indices.count {
+          self.program(of: $0).container.volumes.contains { $0.source == volume.source }
+        }
+        guard users > 1, !files.shares(volume.source) else { continue }
+        notes.append("other nodes do not see changes of \(volume.target), because each has a copy")
+      }
       if program.health == nil, !image.healthTest.isEmpty {
         let test = Spelling.list(image.healthTest.map(Spelling.quoted))
         notes.append(

@@ -118,6 +118,8 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
       ? volume.source : FileTree(volume.source).realPath(of: String(path.dropFirst(target.count)))
   }
 
+  package func shares(_ source: String) -> Bool { shared.contains(source) }
+
   /// The names that volumes add to a folder.
   func addedNames(in folder: String) -> [String] {
     let outer = folder.pathParts
