@@ -104,7 +104,7 @@ struct ComposeTests {
       """
       services:
         a: {image: ./root, command: sleep 99, environment: [X=1, Y=1]}
-        b: {extends: a, links: ['a:db'], environment: {Y: 2}, command: sh -c 'echo say $$X $$Y $$(grep db /etc/hosts); sleep 99'}
+        b: {extends: a, links: ['a:db'], environment: {Y: 2}, command: sh -c 'echo say $$X $$Y $$(grep -w db /etc/hosts); sleep 99'}
       """)
     #expect(try project.run().status == 0 && project.said() == ["1 2 10.0.0.1 db"])
   }
