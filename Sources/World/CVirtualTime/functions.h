@@ -298,6 +298,14 @@ int64_t read_timespec(const thread *, pointer);
 struct timespec to_timespec(int64_t);
 struct timeval to_timeval(int64_t);
 
+// go.c
+/// Returns how long a sleep takes. That is longer than `duration` only for the monitor thread of Go.
+int64_t sleep_of_monitor(thread *, int64_t duration);
+/// Called when a thread stops running.
+void alert_monitor(const thread *);
+void forget_monitor(process *);
+int timeout_of_poll(const thread *, int milliseconds);
+
 // page.c
 /// Maps the clock page into a new program, and lets its vDSO jump there.
 void install_clock_page(thread *, pointer vdso);

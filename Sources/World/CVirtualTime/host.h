@@ -251,6 +251,10 @@ struct process {
   /// The goroutine that is or was held, until it goes on; 0 if there is none.
   pointer goroutine;
   bool holds_goroutine;
+  /// Whether it runs a program in Go. Its monitor thread, whether that oversleeps, and how often it has to look before; see go.c.
+  bool is_go, is_monitor_resting;
+  thread *monitor;
+  int owed_looks;
   process *next;
 };
 

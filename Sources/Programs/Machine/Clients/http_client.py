@@ -1,5 +1,10 @@
 """The ready client for a store that has a URL for each key, with GET, PUT and DELETE."""
 
+import sys
+
+# The client has no use for TLS, whose library takes a quarter of its start.
+sys.modules["ssl"] = None
+
 import http.client
 
 from faultline_client import Client, Failed, serve

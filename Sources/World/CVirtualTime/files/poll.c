@@ -216,7 +216,7 @@ HANDLER(epoll_wait, int descriptor, pointer events, int most, int timeout) {
 }
 
 HANDLER(epoll_pwait, int descriptor, pointer events, int most, int timeout, pointer mask) {
-  return wait_for_epoll(self, descriptor, most, mask, in_milliseconds(3, timeout, 4));
+  return wait_for_epoll(self, descriptor, most, mask, in_milliseconds(3, timeout_of_poll(self, timeout), 4));
 }
 
 HANDLER(epoll_pwait2, int descriptor, pointer events, int most, pointer timeout, pointer mask) {

@@ -27,6 +27,7 @@ typedef struct scanned_file {
   buffer sites;
   /// Whether there seem to be such instructions outside of the functions that the table has.
   bool has_others;
+  bool is_go;
   struct scanned_file *next;
 } scanned_file;
 
@@ -113,6 +114,13 @@ static void scan_segment(const elf_file *file, const Elf64_Phdr *segment, scanne
   }
 }
 
+/// The linker of Go puts this mark among the variables (`debug/buildinfo`).
+static bool has_mark_of_go(const elf_file *file, const Elf64_Phdr *segment) {
+  static const char mark[] = "\xff Go buildinf:";
+  const unsigned char *start = bytes_at(file, segment->p_vaddr, segment->p_filesz);
+  return start && memmem(start, segment->p_filesz, mark, strlen(mark));
+}
+
 static void scan(int descriptor, scanned_file *found) {
   size_t size = found->status.st_size;
   const Elf64_Ehdr *header = size < sizeof *header ? MAP_FAILED : mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
@@ -124,6 +132,7 @@ static void scan(int descriptor, scanned_file *found) {
     found->entry = header->e_entry;
     for (const Elf64_Phdr *each = file.segments; each < file.segments + file.segment_count; each++) {
       if (each->p_type == PT_LOAD && each->p_flags & PF_X) scan_segment(&file, each, found);
+      if (each->p_type == PT_LOAD && each->p_flags & PF_W) found->is_go |= has_mark_of_go(&file, each);
     }
   }
   munmap((void *)header, size);
@@ -192,6 +201,7 @@ void patch_executable(thread *self, pointer entry) {
   SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0 || fstat(file, &status)) return;
   const scanned_file *found = find_and_name_sites(self, file, &status);
+  self->process->is_go = found->is_go;
   set_breakpoints(self, file, entry - found->entry, 0, 0);
   set_probes(self, file, entry - found->entry);
   for (size_t place = 0; place < ELEMENT_COUNT(site, found->sites); place++) {

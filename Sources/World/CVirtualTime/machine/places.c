@@ -164,6 +164,7 @@ static bool can_preempt(const thread *self) {
 bool vt_hold(vt_machine *machine) {
   thread *held = machine->halted;
   if (!held) return false;
+  alert_monitor(held);
   if (!can_preempt(held) || held->process->goroutine) return held->is_held = true;
   // A machine has one processor, so a thread that stood still would stop all goroutines.
   held->process->goroutine = held->registers.r14;

@@ -22,6 +22,7 @@ void block(thread *self, wait_kind kind, int64_t due) {
   self->seen_changes = self->machine->changes;
   self->busy_stops = 0;
   self->machine->looks = 0;
+  alert_monitor(self);
 }
 
 int64_t deadline(thread *self, int64_t duration) {

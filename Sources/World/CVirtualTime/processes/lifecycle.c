@@ -80,6 +80,7 @@ void prepare_image(thread *self) {
   self->credentials.keeps_rights = false;
   process->breakpoints.count = process->goroutine = 0;
   process->probes = (probe_table){0};
+  forget_monitor(process);
   pointer vdso = read_auxiliary_vector(self);
 
   // The program has no instruction for system calls at a known place, so it gets one for a moment.

@@ -77,6 +77,7 @@ void remove_thread(thread *old) {
   while (machine->threads[place] != old) place++;
   remove_bytes(&machine->thread_storage, place * sizeof old, sizeof old);
   machine->thread_count--;
+  if (old->process->monitor == old) forget_monitor(old->process);
   if (machine->halted == old) machine->halted = NULL;
   free(old->place_paths.bytes);
   free(old->logged_call);

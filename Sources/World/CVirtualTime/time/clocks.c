@@ -123,6 +123,7 @@ static int64_t sleep_for(thread *self, int clock, bool is_absolute, pointer requ
     int64_t duration = request ? read_timespec(self, request) : -EFAULT;
     if (duration < 0) return duration;
     if (is_absolute) duration -= read_clock(self, clock);
+    duration = sleep_of_monitor(self, duration);
     // A thread that does nothing between two sleeps is polling. The runtime of Go would do so every 20 µs.
     if (self->previous_call == SYS_nanosleep || self->previous_call == SYS_clock_nanosleep) duration = MAX(duration, MILLISECOND);
     if (duration <= 0) return finish_and_yield(self, 0);
