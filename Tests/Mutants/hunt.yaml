@@ -16,19 +16,36 @@ workload:
   keys: 12
   start: 500ms
   stop: 29s
-hunt:
-  with: [wipe, damage, io_error]
-  clock_error: 10s
-expect: [safety, linearizable, {recovers: {within: 5s}}, {converges: {within: 5s}}]
+expect: &all [safety, linearizable, {recovers: {within: 3s}}, {converges: {within: 3s}}]
 sweep:
   vary:
-    network.transport: [datagram, stream]
-    cluster.raft+clocks+hunt.actions:
-      - [{snapshots: &snapshots {entries: 30, keep: 5, piece: 256B, in_flight: 1KiB}}, {}, []]
-      - [{pre_vote: false, snapshots: *snapshots, clock_error: 30%}, {drift: 28%}, []]
-      - - {voters: [n1, n2, n3], snapshots: {entries: 10, keep: 0}}
+    cluster+network.transport+clocks+hunt+expect:
+      - - {nodes: 5, raft: {pre_vote: false, snapshots: &snapshots {entries: 30, keep: 5, piece: 256B, in_flight: 1KiB}}}
+        - datagram
         - {}
-        - - {membership: {turn: random}, weight: 3}
-          - {membership: {turn: some}, weight: 3}
-          - {membership: {learn: random}}
-          - {transfer_leadership: random}
+        - {with: [io_error]}
+        - *all
+      - - {nodes: 5, raft: {voters: [n1, n2, n3], snapshots: {entries: 10, keep: 0}}}
+        - datagram
+        - {}
+        - actions:
+            - {membership: {turn: random}, weight: 3}
+            - {membership: {turn: some}, weight: 3}
+            - {membership: {learn: random}}
+            - {transfer_leadership: random}
+        - *all
+      - - {nodes: 5, raft: {snapshots: *snapshots}}
+        - stream
+        - {}
+        - {with: [wipe, damage, io_error]}
+        - *all
+      - - {nodes: 5, raft: {heartbeat: 110ms, election_timeout: 250ms..330ms, clock_error: 30%}}
+        - stream
+        - {drift: 28%}
+        - {clock_error: 10s}
+        - *all
+      - - {nodes: 3, raft: {snapshots: *snapshots}}
+        - stream
+        - {}
+        - {nodes: minority, without: [latency, link, slow, disk]}
+        - [safety, linearizable, {measure: unavailability, at_most: 2500ms}]

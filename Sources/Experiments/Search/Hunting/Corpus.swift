@@ -13,7 +13,7 @@ package struct Corpus {
     let aim: UInt64?
     let known: Set<UInt64>
     fileprivate let isWatched: Bool
-    fileprivate let point: HuntPoint
+    let point: HuntPoint
     var latestAim: Nanoseconds { point.window.upperBound }
 
     /// - Parameter budget: the number of events after which it is given up.
@@ -42,10 +42,12 @@ package struct Corpus {
     var behaviors: Set<UInt64> = []
     var entries: [Site.Kind: [Entry]] = [:]
     var positions: [UInt64: (kind: Site.Kind, index: Int)] = [:]
+    var timeouts: [Nanoseconds] = []
     var (runs, passes, cost) = (0.0, 0.0, 0.0)
 
-    /// Points get equal time. One whose runs nearly all fail gets less, because the first failure of a run hides the others.
-    var weight: Double { max(0.2, (passes + 1) / (runs + 1)) * runs / max(1, cost) }
+    /// A point gets time in proportion to its nodes. One whose runs nearly all fail gets less, because the first failure of a run hides
+    /// the others.
+    func weight(nodes: Int) -> Double { Double(nodes) * max(0.2, (passes + 1) / (runs + 1)) * runs / max(1, cost) }
   }
 
   package let points: [HuntPoint]
@@ -61,9 +63,11 @@ package struct Corpus {
     self.isGuided = isGuided
     choices = Choices(seed: seed)
     knowledge = points.map { _ in Knowledge() }
-    opening = FaultPattern.allCases.indices.flatMap { rank in
+    let all = FaultPattern.allCases.indices.flatMap { rank in
       points.indices.compactMap { point in points[point].patterns.dropFirst(rank).first.map { (point, $0) } }
     }
+    // The checker of a simulated program sees each step, so that many random faults show more than a few patterns.
+    opening = points[0].isReal ? all : Array(all.prefix(1))
   }
 
   // MARK: Learning
@@ -76,6 +80,7 @@ package struct Corpus {
     known.passes += hasPassed ? 1 : 0
     known.cost += Double(lesson.cost)
     if let (kind, index) = lesson.aim.flatMap({ known.positions[$0] }) { known.entries[kind]?[index].tries += 1 }
+    if let timeout = lesson.timeout { known.timeouts.append(timeout.wrappedValue) }
     guard let trial = lesson.kept else { return }
     for site in lesson.sites {
       let entry = Entry(site: site, trial: trial)
@@ -111,27 +116,36 @@ package struct Corpus {
     var draws = Draws(choices, trial: UInt64(number))
     let isWeighted = isGuided && knowledge.allSatisfy { $0.runs > 0 }
     let due = number.isMultiple(of: 2) ? nil : opening.dropFirst(number / 2).first
-    let point = due?.point ?? (isWeighted ? draws.index(weighted: knowledge.map(\.weight)) : pointInTurn(number))
+    let weights = zip(knowledge, points).map { $0.weight(nodes: $1.calm.cluster.nodes.count) }
+    let point = due?.point ?? (isWeighted ? draws.index(weighted: weights) : pointInTurn(number))
     let entries = isGuided ? knowledge[point].entries : [:]
-    let entry = due == nil && draws.happens(onceIn: 2) ? Self.choose(from: entries, &draws) : nil
+    let entry = due == nil ? Self.choose(from: entries, &draws) : nil
     var trial = entry?.trial ?? Trial(point: point, rules: points[point].rules, world: draws.word())
     // The run without faults has no speeds of its own, and other runs come to its places too.
     if trial.world == nil, trial.faults.isEmpty, entry?.site.kind != .progress { trial.world = draws.word() }
-    var faults = HuntFaults(points[point], world: trial.world, draws)
-    faults.places = entries[.call]?.compactMap(\.site.place) ?? []
+    let timeouts = isGuided ? knowledge[point].timeouts : []
+    var faults = HuntFaults(points[point], world: trial.world, timeouts: timeouts, draws)
+    faults.places = entries[.call]?.compactMap { entry in entry.site.place.map { ($0, entry.site.count) } } ?? []
     if let entry {
-      trial.faults = faults.vary(entry.trial.faults, at: entry.site, tries: entry.tries)
+      faults.vary(entry.trial, at: entry.site, tries: entry.tries)
+    } else if let due {
+      faults.draw(due.pattern, isLong: points[point].isReal)
     } else {
-      trial.faults = due.map { faults.draw($0.pattern, isLong: points[point].isReal) } ?? faults.draw()
+      faults.draw()
     }
+    trial.faults = faults.faults
+    trial.clientsStop = faults.clientsStop.map(Stored.init)
     return order(trial, aim: entry?.site.behavior)
   }
 
+  /// Returns nil for a run with new faults. These are half of the runs, and more when all sites have been tried often.
+  ///
   /// A server has far more functions than kinds of calls, so the kind of site is chosen first.
   private static func choose(from entries: [Site.Kind: [Entry]], _ draws: inout Draws) -> Entry? {
     let kinds = Site.Kind.allCases.compactMap { entries[$0] }
-    guard !kinds.isEmpty else { return nil }
-    let candidates = kinds[draws.index(weighted: kinds.map { $0.map(\.weight).max() ?? 0 })]
+    let weights = kinds.map { $0.map(\.weight).max() ?? 0 }
+    guard let best = weights.max(), draws.index(weighted: [min(best, 2), 2]) == 0 else { return nil }
+    let candidates = kinds[draws.index(weighted: weights)]
     return candidates[draws.index(weighted: candidates.map(\.weight))]
   }
 

@@ -22,6 +22,20 @@ enum FaultPattern: CaseIterable {
   case stalledLeader
   /// The power fails soon after an action of the scenario.
   case interruptedAction
+  /// The leader becomes slow, stands still while it is replaced, and then gets the answers to its last messages, from each node at
+  /// another time.
+  case lateAnswers
+
+  /// How often it is drawn. Some have many more ways to go than others.
+  var weight: Double {
+    switch self {
+    case .pausedClients, .damagedRestart, .lateAnswers: 4
+    case .outage, .forgetfulQuorum: 2
+    case .deposedLeader, .slowReplica, .stalledLeader, .interruptedAction: 1
+    }
+  }
+
+  var losesData: Bool { [.damagedRestart, .outage, .forgetfulQuorum, .interruptedAction].contains(self) }
 
   func isPossible(at point: HuntPoint) -> Bool {
     let (has, nodes) = ({ point.kinds.contains($0) }, point.calm.cluster.nodes.count)
@@ -34,22 +48,25 @@ enum FaultPattern: CaseIterable {
     case .slowReplica: has(.latency) && nodes > 1
     case .stalledLeader: has(.pause) && nodes > 1
     case .interruptedAction: has(.power) && !point.plan.actions.isEmpty
+    case .lateAnswers: has(.latency) && has(.pause) && nodes > 2
     }
   }
 }
 
 extension HuntFaults {
-  /// Returns the pattern as often as it fits into the run.
+  /// Draws the pattern as often as it fits into the run.
   ///
   /// - Parameter isLong: whether it is to outlast any timeout that a run can show.
-  mutating func draw(_ pattern: FaultPattern, isLong: Bool) -> [Trial.Fault] {
-    let length = isLong ? draws.time(span / 2, span * 3 / 4) : draws.time(pace, pace * 2)
+  mutating func draw(_ pattern: FaultPattern, isLong: Bool) {
+    let usual = timeout.map { min(span * 3 / 4, draws.time($0 * 2, $0 * 4)) } ?? draws.time(pace, pace * 2)
+    let length = isLong ? draws.time(span / 2, span * 3 / 4) : usual
     var start = window.lowerBound + draws.time(length / 16, length / 4)
     while start < window.upperBound - length / 4, faults.count < mostFaults {
       let rest = draws.time(length / 8, length)
       start = start + max(Nanoseconds(1), add(pattern, at: start, for: length) + rest)
     }
-    return faults
+    let last = faults.last { $0.action.hasPrefix("power") || $0.action.hasPrefix("crash") }
+    if pattern.losesData, let last { mayStopClients(at: last.begins) }
   }
 
   /// Returns how long it takes.
@@ -77,7 +94,7 @@ extension HuntFaults {
       return delay + downtime
     case .deposedLeader:
       let cuts = ["isolate: \(leader)", "from: \(leader), to: others", "from: others, to: \(leader)"]
-      append("partition: {\(cuts[draws.index(weighted: [4, 1, 1])])}", on: leader, at: start, for: length)
+      append("partition: {\(cuts[draws.index(weighted: [3, 1, 1])])}", on: leader, at: start, for: length)
       guard point.kinds.contains(.clock), canStepClock, draws.happens(onceIn: 2) else { break }
       append("clock: {nodes: \(leader), step: -\(Units.text(largestClockStep))}", on: leader, at: start, for: .zero)
     case .forgetfulQuorum:
@@ -100,7 +117,31 @@ extension HuntFaults {
       let delay = draws.time(length / 200, length / 4)
       append("power: \(all)", on: node, at: (faults.last?.begins ?? start) + delay, for: downtime)
       return delay
+    case .lateAnswers: return addLateAnswers(to: leader, at: start, pausing: length)
     }
     return length
+  }
+
+  /// Returns how long it takes.
+  private mutating func addLateAnswers(to leader: String, at start: Nanoseconds, pausing wanted: Nanoseconds)
+    -> Nanoseconds
+  {
+    let lead = draws.time(wanted / 6, wanted / 2)
+    let stop = start + lead
+    guard stop + wanted * 3 / 4 < window.upperBound else { return .zero }
+    let length = min(wanted, window.upperBound - stop)
+    func delay(from senders: String, to receivers: String, by time: Nanoseconds) -> String {
+      "latency: {from: \(senders), to: \(receivers), add: \(Units.text(time))}"
+    }
+    // Slow rounds are likely to be open when the pause begins.
+    let slowness = draws.time(length / 16, length / 4)
+    append(delay(from: leader, to: "others", by: slowness), on: leader, at: start, for: lead)
+    // The leader has some time before it hears from anybody, and the second delay adds to the first.
+    let silence = length + draws.time(length / 100, length / 4)
+    append(delay(from: "others", to: leader, by: silence), on: leader, at: stop, for: length)
+    let spread = draws.time(length / 16, length / 3)
+    append(delay(from: "some", to: leader, by: spread), on: leader, at: stop, for: length)
+    append("pause: \(leader)", on: leader, at: stop, for: length)
+    return lead + length + length / 2
   }
 }

@@ -3,19 +3,23 @@ import FaultlinePrimitives
 import FaultlineScenarios
 
 extension HuntFaults {
-  /// Returns faults with which a kept run comes to one of its sites again, or near it, and then goes on differently.
+  /// Draws faults with which a kept run comes to one of its sites again, or near it, and then goes on differently.
   ///
   /// - Parameter tries: how many runs have been aimed at the site.
-  mutating func vary(_ kept: [Trial.Fault], at site: Site, tries: Int) -> [Trial.Fault] {
+  mutating func vary(_ kept: Trial, at site: Site, tries: Int) {
     let moment = draws.one(of: site.moments)
-    faults = kept.filter { $0.begins <= moment.at }.sorted { $0.begins < $1.begins }
-    let kinds = Self.kinds(for: site.kind).filter {
+    faults = kept.faults.filter { $0.begins <= moment.at }.sorted { $0.begins < $1.begins }
+    if let stop = kept.clientsStop?.wrappedValue, stop <= moment.at { clientsStop = stop }
+    let kinds = Self.kinds(for: site).filter {
       point.kinds.contains($0) && ($0 != .partition || point.calm.cluster.nodes.count > 1)
     }
     // Runs that are under way do not count as tries yet.
     let turn = draws.happens(onceIn: 4) ? draws.below(kinds.count + 2) : tries % (kinds.count + 2)
     if turn < kinds.count {
       aim(kinds[turn], at: site, moment)
+      if [.crash, .power, .callError].contains(kinds[turn]), mayStopClients(at: moment.at + .microseconds(1)) {
+        return
+      }
     } else if !faults.isEmpty, !draws.happens(onceIn: 4) {
       changeRecentFault(before: moment.at, repeats: draws.below(4) < (site.kind == .progress ? 3 : 1))
     } else if !sources.isEmpty {
@@ -28,12 +32,13 @@ extension HuntFaults {
     case 1: fill(start..<min(window.upperBound, start + pace * 2))
     default: break
     }
-    return faults
   }
 
   /// The faults that are tried at a site, in this order.
-  private static func kinds(for site: Site.Kind) -> [HuntPlan.Kind] {
-    switch site {
+  private static func kinds(for site: Site) -> [HuntPlan.Kind] {
+    switch site.kind {
+    case .call where site.place?.hasPrefix("after: sync") == true:
+      [.callError, .power, .callError, .holdThread, .power]
     case .call: [.power, .crash, .callError, .power, .holdThread, .power]
     case .unsynced: Array(repeating: .power, count: 8)
     case .line: [.pause, .crash, .partition, .power]
@@ -78,9 +83,10 @@ extension HuntFaults {
     let length = isCrash ? draws.time(span / 300, span / 8) : draws.time(span / 12, span / 2)
     var (start, aim) = (moment.at, Aim?.none)
     switch (kind, site.place, moment.node) {
-    case (.callError, let place?, _) where place.contains("path:"):
-      let calls = place.replacing("after:", with: "calls:", maxReplacements: 1)
-      append("io_error: {nodes: \(subject), \(calls)}", on: subject, at: start, for: length / 50)
+    case (.callError, let place?, subject) where place.contains("path:"):
+      let call = place.trimmingPrefix("after")
+      aim = Aim(place: "nodes: \(subject), before\(call), nth: \(moment.nth)", since: moment.since)
+      append("io_error: {nodes: \(subject), calls\(call)}", on: subject, at: start, for: length / 50, aim: aim)
       // An operator repeats an action that has failed, and trusts its success.
       if let action = faults.compactMap(point.action(of:)).last {
         start = start + length / 4

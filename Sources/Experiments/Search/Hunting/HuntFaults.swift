@@ -7,7 +7,7 @@ import FaultlineWorld
 /// Draws the faults of one run of a hunt.
 ///
 /// A run uses a few of the kinds of faults, because some kinds hide the effects of others ("Swarm Testing", Groce et al., 2012). It also
-/// has one pace for all of them. The pace is uniform on a logarithmic scale, since the timeouts of the program are not known.
+/// has one pace for all of them. The pace is near a timeout of the program if one is known, and otherwise uniform on a logarithmic scale.
 struct HuntFaults {
   enum Source {
     case kind(HuntPlan.Kind)
@@ -20,47 +20,68 @@ struct HuntFaults {
     let since: Nanoseconds
   }
 
-  /// The steps of one clock add up.
-  private static let mostClockSteps = 2
-
   let point: HuntPoint
   private var plan: HuntPlan { point.plan }
   var window: Range<Nanoseconds> { point.window }
-  var span: Nanoseconds { window.upperBound - window.lowerBound }
+  var span: Nanoseconds { point.span }
   var draws: Draws
-  /// The places of the system calls that earlier runs have made.
-  var places: [String] = []
+  /// The places of the system calls that earlier runs have made, with how often a run has made them.
+  var places: [(text: String, count: Int)] = []
   private(set) var victims: [String]
   private(set) var sources: [Source] = []
   /// The usual length of a fault.
   private(set) var pace = Nanoseconds.zero
+  /// The timeout of the program that the pace follows.
+  private(set) var timeout: Nanoseconds?
+  /// The steps of one clock add up, so that a run has either a few large ones or many small ones.
+  private let mostClockSteps: Int
   var faults: [Trial.Fault] = []
+  /// As in `Trial`.
+  var clientsStop: Nanoseconds?
 
   /// Each fault of a real program costs several slow runs when a failure is shrunk.
   var mostFaults: Int { point.isReal ? 32 : 200 }
   private var sparesNodes: Bool { plan.sparesMajority || !plan.spared.isEmpty }
   var hasLeader: Bool { !sparesNodes && point.calm.cluster.program.settings.findsLeader }
-  var canStepClock: Bool { faults.count { $0.action.hasPrefix("clock") } < Self.mostClockSteps }
-  var largestClockStep: Nanoseconds { plan.clockError / Int64(Self.mostClockSteps) }
+  var canStepClock: Bool { faults.count { $0.action.hasPrefix("clock") && $0.length == .zero } < mostClockSteps }
+  var largestClockStep: Nanoseconds { plan.clockError / Int64(mostClockSteps) }
   /// One client goes on, and overtakes the others.
   var pauseOfClients: String {
     "pause: \(Spelling.list((2...(point.calm.workload?.clients ?? 2)).map { "c\($0)" }))"
   }
 
-  /// - Parameter world: that of the trial. A run that is varied keeps its minority.
-  init(_ point: HuntPoint, world: UInt64?, _ draws: Draws) {
+  /// - Parameter world: that of the trial. A run that is varied keeps its minority and the size of its clock steps.
+  init(_ point: HuntPoint, world: UInt64?, timeouts: [Nanoseconds] = [], _ draws: Draws) {
     (self.point, self.draws, victims) = (point, draws, point.victims)
+    var own = Draws(Choices(seed: world ?? 0), trial: 1)
+    let usefulSteps = point.plan.clockError.count * 30 / point.span.count
+    mostClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
     if plan.sparesMajority {
-      var (all, own) = (victims, Draws(Choices(seed: world ?? 0), trial: 1))
+      var all = victims
       victims = (0..<(all.count - 1) / 2).map { _ in all.remove(at: own.below(all.count)) }
     }
-    pace = self.draws.time(span / (point.isReal ? 30 : 150), span / 3)
+    // Real programs need calm times, in which a client can see what has gone wrong.
+    let isDense = !point.isReal && !self.draws.happens(onceIn: 4)
+    drawPace(isDense: isDense, near: timeouts + [point.longestOutage].compactMap(\.self))
+    drawSources(isDense: isDense)
+  }
+
+  private mutating func drawPace(isDense: Bool, near timeouts: [Nanoseconds]) {
+    pace = draws.time(span / (point.isReal ? 30 : 150), span / (isDense ? 20 : 3))
+    guard !timeouts.isEmpty, !draws.happens(onceIn: 4) else { return }
+    let known = min(span / 3, draws.one(of: timeouts))
+    timeout = known
+    pace = draws.time(known / 2, known * 2)
+  }
+
+  private mutating func drawSources(isDense: Bool) {
     let weights = point.kinds.map { Double(weight(of: $0)) }
-    let count = weights.isEmpty ? 0 : self.draws.logarithmic(min(2, weights.count)...weights.count * 2)
-    sources = (0..<count).map { _ in .kind(point.kinds[self.draws.index(weighted: weights)]) }
-    guard !plan.actions.isEmpty, count == 0 || !self.draws.happens(onceIn: 4) else { return }
-    for _ in 0...self.draws.below(count + 1) {
-      sources.append(.action(plan.actions[self.draws.index(weighted: plan.actions.map { Double($0.weight) })]))
+    let count =
+      weights.isEmpty ? 0 : draws.logarithmic(min(isDense ? 4 : 2, weights.count)...weights.count * 2)
+    sources = (0..<count).map { _ in .kind(point.kinds[draws.index(weighted: weights)]) }
+    guard !plan.actions.isEmpty, count == 0 || isDense || !draws.happens(onceIn: 4) else { return }
+    for _ in 0...(isDense ? count / 2 : 0) + draws.below(count + 1) {
+      sources.append(.action(plan.actions[draws.index(weighted: plan.actions.map { Double($0.weight) })]))
     }
   }
 
@@ -84,20 +105,30 @@ struct HuntFaults {
     case .latency, .link, .pause: return isAlone ? 1 : 3
     case .holdThread: return isAlone ? 3 : 1
     case .wipe, .damage, .callError: return 3
+    case .clock where point.drift > 0: return 4
     case .slow, .disk, .clock: return 1
     }
   }
 
   // MARK: Times
 
-  mutating func draw() -> [Trial.Fault] {
-    if case let patterns = point.patterns, !patterns.isEmpty, draws.happens(onceIn: 3) {
-      let pattern = patterns[draws.logarithmic(1...patterns.count) - 1]
-      return draw(pattern, isLong: point.isReal && draws.happens(onceIn: 2))
+  mutating func draw() {
+    if case let patterns = point.patterns, !patterns.isEmpty, draws.happens(onceIn: point.isReal ? 2 : 6) {
+      let pattern = patterns[draws.index(weighted: patterns.map(\.weight))]
+      return draw(pattern, isLong: point.isReal && draws.happens(onceIn: timeout == nil ? 2 : 5))
     }
     fill(window)
     crashInFirstStart()
-    return faults
+  }
+
+  /// Lets the clients stop in half of the runs, so that no later write hides what a node loses at this time. Returns whether they do.
+  @discardableResult
+  mutating func mayStopClients(at time: Nanoseconds) -> Bool {
+    guard point.canStopClients(at: time), clientsStop == nil, draws.happens(onceIn: 2) else {
+      return clientsStop != nil
+    }
+    clientsStop = time
+    return true
   }
 
   /// Adds about as many faults as fit into the period.
@@ -182,6 +213,8 @@ struct HuntFaults {
     _ source: Source, on subject: String, at start: Nanoseconds, like other: Trial.Fault? = nil
   ) {
     switch source {
+    case .kind(.clock) where point.drift > 0 && !draws.happens(onceIn: 3):
+      addDrift(on: subject, at: start)
     case .action(let branch):
       let length = min(span, branch.length.value(at: draws.word()))
       let action = point.text(of: branch)
@@ -210,6 +243,13 @@ struct HuntFaults {
     }
   }
 
+  /// A lease fails first if its holder has the slowest clock that the scenario allows, and the others the fastest.
+  private mutating func addDrift(on subject: String, at start: Nanoseconds) {
+    let (share, length) = ("\(Double(point.drift) / 10_000)%", draws.time(pace * 2, pace * 8))
+    if !sparesNodes { append("clock: {nodes: all, fast: \(share)}", on: subject, at: start, for: length) }
+    append("clock: {nodes: \(subject), slow: \(share)}", on: subject, at: start, for: length)
+  }
+
   /// What a node has forgotten shows only in a quorum without the nodes that still know it.
   mutating func hideAnotherNode(than subject: String, at start: Nanoseconds, beyond downtime: Nanoseconds) {
     guard victims.count > 2, point.kinds.contains(.partition), !draws.happens(onceIn: 3) else { return }
@@ -236,7 +276,7 @@ struct HuntFaults {
       return nil
     }
     if !places.isEmpty, draws.happens(onceIn: 2) {
-      return "\(draws.one(of: places)), nth: \(draws.one(of: [1, 1, 1, 2]))"
+      return "\(draws.one(of: places).text), nth: \(draws.one(of: [1, 1, 1, 2]))"
     }
     let calls = draws.one(of: ["before: sync", "after: sync", "after: write", "after: rename", "after: send"])
     let needsUnsynced = kind == .power && !draws.happens(onceIn: 4)
@@ -265,7 +305,9 @@ struct HuntFaults {
       return "link: {\(sides), \(changes.joined(separator: ", "))}"
     case .pause:
       let clients = point.calm.workload?.clients ?? 0
-      guard clients > 1, draws.below(8) < (point.clientsHoldState ? 6 : 1) else { return "pause: \(one)" }
+      guard clients > 1, point.longestOutage == nil, draws.below(8) < (point.clientsHoldState ? 6 : 1) else {
+        return "pause: \(one)"
+      }
       return pauseOfClients
     case .slow:
       return "slow: {nodes: \(one), each: \(Units.text(draws.time(.microseconds(100), .milliseconds(5))))}"
@@ -278,11 +320,11 @@ struct HuntFaults {
       return "clock: {nodes: \(one), step: \(draws.one(of: ["", "-"]))\(Units.text(draws.time(step / 2, step)))}"
     case .holdThread, .wipe: return "\(kind.rawValue): \(one)"
     case .damage:
-      // Most files of a server never change, and hold no data of its clients.
-      let written = places.filter { $0.hasPrefix("after: write, ") }.map { $0.trimmingPrefix("after: write") }
-      let file =
-        written.isEmpty || draws.happens(onceIn: 4) ? "" : written[draws.logarithmic(1...written.count) - 1]
-      return "damage: {nodes: \(one)\(file)}"
+      // The data of a server's clients is in the files that it writes most often.
+      let written = places.filter { $0.text.hasPrefix("after: write, ") }
+      guard !written.isEmpty, !draws.happens(onceIn: 4) else { return "damage: {nodes: \(one)}" }
+      let place = written[draws.index(weighted: written.map { Double($0.count) })].text
+      return "damage: {nodes: \(one)\(place.trimmingPrefix("after: write"))}"
     case .callError:
       guard point.isReal else { return "disk: {nodes: \(some), failure: \(draws.logarithmic(2...50))%}" }
       let calls = draws.one(of: ["write", "write, error: short", "sync", "sync", "rename", "create"])
@@ -292,7 +334,8 @@ struct HuntFaults {
 
   /// Some of the links of these nodes, in one direction.
   private mutating func links(of nodes: String) -> String {
-    let other = draws.one(of: ["others", "others", "others", "clients", "random", "random"])
+    let clients = point.longestOutage == nil ? "clients" : "others"
+    let other = draws.one(of: ["others", "others", "others", clients, "random", "random"])
     return draws.happens(onceIn: 2) ? "from: \(nodes), to: \(other)" : "from: \(other), to: \(nodes)"
   }
 }

@@ -22,19 +22,25 @@ package struct HuntPoint: Sendable {
   /// The same scenario with threads that take turns at random; nil if its program has none.
   private let shuffled: Scenario?
 
+  var span: Nanoseconds { window.upperBound - window.lowerBound }
   var isReal: Bool { calm.cluster.program.kind.usesRealProcesses }
   var hasDatagrams: Bool { calm.network.base.transport == .datagram }
   /// Whether a client relies on something between its operations, so that its own pauses matter.
   var clientsHoldState: Bool { calm.workload?.operations.base is Lock }
+  /// The error of speed that the scenario allows for every clock, in parts per million.
+  var drift: Int64 { calm.clocks.exceptions.isEmpty ? calm.clocks.base.fastest : 0 }
   var victims: [String] { calm.cluster.nodes.filter { !plan.spared.contains($0) } }
+  /// The longest outage that the majority, which the faults spare, may have. No fault acts on the clients if there is one.
+  var longestOutage: Nanoseconds? { calm.expectations.lazy.compactMap(\.longestOutage).first }
   var patterns: [FaultPattern] { FaultPattern.allCases.filter { $0.isPossible(at: self) } }
 
   package init(_ scenario: Scenario, settings: String) {
     self.settings = settings
     plan = scenario.hunt ?? HuntPlan()
+    let outages = plan.sparesMajority ? scenario.expectations.filter { $0.longestOutage != nil } : []
     let plain = scenario.changed {
       ($0.faults, $0.choices, $0.hunt, $0.sweep) = ([], [], nil, nil)
-      $0.expectations = $0.expectationsUnderAnyFault
+      $0.expectations = $0.expectationsUnderAnyFault + outages
     }
     calm = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
     shuffled = calm.setting("cluster.server.threads", to: "random")
@@ -50,6 +56,11 @@ package struct HuntPoint: Sendable {
   /// One of the scenario's actions, as a trial has it.
   func text(of action: PlannedFault.Branch) -> String {
     action.action.fault.written(context).map { "\($0.key): \($0.value)" }.joined(separator: ", ")
+  }
+
+  /// Whether the clients can stop at this time, and still read everything at the end.
+  func canStopClients(at time: Nanoseconds) -> Bool {
+    calm.workload?.finalReads != nil && window.contains(time) && longestOutage == nil
   }
 
   func action(of fault: Trial.Fault) -> PlannedFault.Branch? { plan.actions.first { text(of: $0) == fault.action } }
@@ -85,6 +96,13 @@ package struct HuntPoint: Sendable {
       scenario.network.base.latency =
         draws.happens(onceIn: 2) ? .constant(latency / 4) : .uniform(latency / 20, latency)
     }
+    // Copies and late datagrams matter in any election or recovery, and not only during a fault of the links.
+    if plan.kinds.contains(.link), hasDatagrams, !plan.sparesMajority, !draws.happens(onceIn: 4) {
+      let longest = draws.time(span / 300, span / 30)
+      scenario.network.base.duplication = Ratio(UInt64(draws.logarithmic(1...8)), 100)
+      scenario.network.base.reordering = Ratio(UInt64(draws.logarithmic(1...8)), 100)
+      scenario.network.base.reorderDelay = .uniform(longest / 100, longest)
+    }
     return scenario
   }
 
@@ -101,10 +119,11 @@ package struct HuntPoint: Sendable {
       }
     }
     // A run has little more to show when the cluster has had its time after the last fault.
-    let margin = max((window.upperBound - window.lowerBound) / 6, calm.workload?.timeout ?? .zero)
+    let margin = max(span / 6, calm.workload?.timeout ?? .zero)
     let unused = max(.zero, window.upperBound - max(lastEnd, window.lowerBound) - margin)
     let needed = scenario.expectations == calm.expectations ? .zero : aftermath
     scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
+    if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
     if isReal { scenario.leaveTimeForFinalReads() }
     let ordered = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
     scenario.faults = ordered.compactMap { fault in
@@ -130,6 +149,15 @@ package struct HuntPoint: Sendable {
   }
 }
 
+extension Scenario.Expectation {
+  fileprivate var longestOutage: Nanoseconds? {
+    guard case .measure(let expected) = self, expected.measure == .unavailability, expected.direction == .atMost,
+      case .duration(let time) = expected.bound
+    else { return nil }
+    return time
+  }
+}
+
 extension Scenario {
   /// Without a workload, the times of the program's requests may depend on the duration, which therefore stays.
   fileprivate mutating func moveEnd(by time: Nanoseconds) {
@@ -139,6 +167,14 @@ extension Scenario {
     guard let old = workload else { return }
     workload?.stop = old.stop + time
     workload?.finalReads = old.finalReads.map { $0 + time }
+  }
+
+  /// No operation then shows how long a recovery takes.
+  fileprivate mutating func stopClients(at time: Instant) {
+    guard let stop = workload?.stop else { return }
+    workload?.stop = min(stop, time)
+    expectations.removeAll { if case .recovers = $0 { true } else { false } }
+    if expectations.isEmpty { expectations = [.safety] }
   }
 
   /// The first attempt of a read may time out on a connection that a fault has broken.

@@ -10,6 +10,8 @@ package struct Lesson: Codable, Sendable {
   let cost: UInt64
   /// Whether any of its faults has had an effect.
   package let hadFault: Bool
+  /// One of the program's timeouts, as far as the run shows one.
+  let timeout: Stored?
   /// Those that no earlier run of its point has shown.
   package fileprivate(set) var behaviors: [UInt64] = []
   fileprivate(set) var sites: [Site]
@@ -24,7 +26,9 @@ package struct Lesson: Codable, Sendable {
     hadFault = result.recording.faults.contains(where: \.hadEffect)
     kept = order.trial
     kept?.faults = order.trial.faults(in: result)
-    sites = Survey(of: result, beyond: order.known).sites
+    let survey = Survey(of: order, result)
+    sites = survey.sites
+    timeout = survey.reactionTime(at: order.point).map(Stored.init)
     // A fault needs time to act, and what follows a failure would only fail again.
     let end = min(order.latestAim, result.failedAt.map { $0 - result.recording.readyAt } ?? order.latestAim)
     for index in sites.indices {

@@ -26,13 +26,18 @@ struct Site: Codable, Sendable {
   var moments: [Moment] = []
   /// Of `progress`. A site with a greater score replaces this one.
   var score: Double?
-
+  /// How often the run has shown it. `moments` has only a few of these times.
+  var count = 0
   /// How likely a fault here is to matter, in relation to other sites.
-  var priority: Double {
-    switch kind {
+  var priority: Double
+}
+
+extension Site.Kind {
+  var usualPriority: Double {
+    switch self {
     case .progress: 32
-    case .call: place?.hasPrefix("after: rename") == true ? 12 : 4
     case .unsynced: 16
+    case .call: 4
     case .line: 2
     case .function, .mark: 1
     }

@@ -11,16 +11,34 @@ struct Survey {
     let place: UInt64
   }
 
+  /// One of the faults of the run, from when it began until it really ended.
+  private struct Period {
+    let times: Range<Instant>
+    /// The hash of the scenario's action; nil for another fault.
+    let action: UInt64?
+  }
+
   private let result: RunResult
+  private let periods: [Period]
   private let known: Set<UInt64>
   private(set) var sites: [Site] = []
   /// Indices into `sites`, by behavior.
   private var indices: [UInt64: Int] = [:]
+  private var lines: [(behavior: UInt64, at: Instant)] = []
+  private var places: [Sighting.Event: (text: String, hash: UInt64)] = [:]
+  /// The files that calls have changed since their last sync.
+  private var changed: Set<Counter> = []
   private var latest: [Counter: Site.Moment] = [:]
 
-  init(of result: RunResult, beyond known: Set<UInt64>) {
+  init(of order: Corpus.Order, _ result: RunResult) {
     self.result = result
-    self.known = known
+    known = order.known
+    periods = order.trial.faults.compactMap { fault in
+      guard let first = fault.occurrence(in: result) else { return nil }
+      let isAction = first.action?.fault is any Action
+      return Period(
+        times: first.from..<(first.until ?? result.end), action: isAction ? Self.hash(fault.action) : nil)
+    }
     addSightings()
     addUnsyncedSends()
     addLines()
@@ -30,13 +48,9 @@ struct Survey {
   }
 
   private mutating func addSightings() {
-    var places: [Sighting.Event: (text: String, hash: UInt64)] = [:]
     for sighting in result.sightings {
       switch sighting.event {
-      case .call(let call, let path):
-        let place = places[sighting.event] ?? Self.place(after: call, of: path)
-        places[sighting.event] = place
-        add(.call, place.hash, at: count(place.hash, at: sighting.at, on: sighting.process), place: place.text)
+      case .call(let call, let path): addCall(call, of: path, sighting)
       case .function(let name):
         let first = moment(sighting.at, on: sighting.process)
         add(.function, ProgramFile.behavior(of: name), at: first, place: "function: \(Spelling.quoted(name))")
@@ -44,6 +58,22 @@ struct Survey {
         addProgress(Self.hash(name), score, at: moment(sighting.at, on: sighting.process))
       }
     }
+  }
+
+  /// The same call is another behavior during an action, such as a checkpoint. So is the sync of a file that no call has changed, of
+  /// which a recovery can have thousands.
+  private mutating func addCall(_ call: FaultPlace.Call, of path: String, _ sighting: Sighting) {
+    let place = places[sighting.event] ?? Self.place(after: call, of: path)
+    places[sighting.event] = place
+    let actions = periods.lazy.filter { $0.times.contains(sighting.at) }.compactMap(\.action)
+    let action = call == .send ? nil : actions.last
+    let file = Counter(process: sighting.process, place: Self.hash(path))
+    let isIdle = call == .sync && !changed.contains(file)
+    if call == .sync { changed.remove(file) } else { changed.insert(file) }
+    let behavior = place.hash &+ (action ?? 0) &+ (isIdle ? 2 : 0)
+    let priority: Double? = isIdle ? 1 : call == .rename || action != nil ? 12 : nil
+    let moment = count(place.hash, at: sighting.at, on: sighting.process)
+    add(.call, behavior, at: moment, place: place.text, priority: priority)
   }
 
   /// Such a message may promise what a loss of power takes back. A send during a sync is usual, so those that wait longer are another
@@ -84,22 +114,44 @@ struct Survey {
       guard !isOfHost, case let pattern = Self.pattern(ofLine: line.text), !pattern.isEmpty else { continue }
       let behavior = Self.hash(pattern)
       add(.line, behavior, at: count(behavior, at: line.at, on: line.process), place: "line: '\(pattern)'")
+      lines.append((behavior, line.at))
     }
   }
 
+  /// How long the program has taken to react to a fault, which is mostly one of its timeouts: the median time after which a kind of
+  /// line first appears. Returns nil unless a long fault has acted alone.
+  func reactionTime(at point: HuntPoint) -> Nanoseconds? {
+    let lone = periods.first { period in
+      let isLong = period.times.upperBound - period.times.lowerBound >= point.span / 4
+      return isLong && period.action == nil && periods.count { $0.times.overlaps(period.times) } == 1
+    }
+    guard let times = lone?.times else { return nil }
+    var seen: Set<UInt64> = []
+    let first = lines.filter { times.contains($0.at) && seen.insert($0.behavior).inserted }
+    // A program notices some faults at once.
+    let delays = first.map { $0.at - times.lowerBound }.filter { $0 >= point.span / 200 }
+    return delays.isEmpty ? nil : delays[delays.count / 2]
+  }
+
   private mutating func add(
-    _ kind: Site.Kind, _ behavior: UInt64, at moment: Site.Moment?, place: @autoclosure () -> String? = nil
+    _ kind: Site.Kind, _ behavior: UInt64, at moment: Site.Moment?, place: @autoclosure () -> String? = nil,
+    priority: Double? = nil
   ) {
     guard !known.contains(behavior) else { return }
     let index = indices[behavior] ?? sites.count
-    if index == sites.count { sites.append(Site(kind: kind, behavior: behavior, place: place())) }
+    if index == sites.count {
+      sites.append(Site(kind: kind, behavior: behavior, place: place(), priority: priority ?? kind.usualPriority))
+    }
     indices[behavior] = index
+    sites[index].count += 1
     if let moment { sites[index].moments.append(moment) }
   }
 
   /// Keeps the first moment with the best score.
   private mutating func addProgress(_ behavior: UInt64, _ score: Double, at moment: Site.Moment) {
-    let site = Site(kind: .progress, behavior: behavior, moments: [moment], score: score)
+    let site = Site(
+      kind: .progress, behavior: behavior, moments: [moment], score: score,
+      priority: Site.Kind.progress.usualPriority)
     guard let index = indices[behavior] else {
       indices[behavior] = sites.count
       return sites.append(site)

@@ -1,6 +1,7 @@
 import FaultlineExperiments
 import FaultlineLanguage
 import FaultlinePrimitives
+import FaultlineWorld
 
 /// One run of a hunt, in a form that can be stored and varied. `HuntPoint.scenario(of:)` makes its scenario.
 package struct Trial: Codable, Sendable {
@@ -21,6 +22,11 @@ package struct Trial: Codable, Sendable {
 
     var ends: Nanoseconds { begins + length }
 
+    /// nil if it has not begun in this run of its trial.
+    func occurrence(in result: RunResult) -> FaultRecord.Occurrence? {
+      result.recording.faults.first { $0.id == id }?.occurrences.first
+    }
+
     var text: String {
       let lasting = length > .zero ? "for: \(Units.text(length)), " : ""
       let waiting = place.map { "when: {\($0)}, " } ?? ""
@@ -35,15 +41,15 @@ package struct Trial: Codable, Sendable {
   /// It decides the seed and the speeds of the run; nil for those of the scenario.
   var world: UInt64?
   var faults: [Fault] = []
+  /// When the clients begin no further operation but their final reads; nil if they go on.
+  var clientsStop: Stored?
 
   package var faultCount: Int { faults.count }
 
   /// The faults that have begun in this run of the trial, with their real times.
   func faults(in result: RunResult) -> [Fault] {
     faults.compactMap { fault in
-      guard let first = result.recording.faults.first(where: { $0.id == fault.id })?.occurrences.first else {
-        return nil
-      }
+      guard let first = fault.occurrence(in: result) else { return nil }
       var fault = fault
       fault.begins = first.from - result.recording.readyAt
       return fault
