@@ -110,7 +110,11 @@ package struct HuntPoint: Sendable {
   package func scenario(of trial: Trial) -> Scenario {
     var scenario = trial.world.map(scenario(in:)) ?? calm
     guard let lastEnd = trial.faults.map(\.ends).max() else { return scenario }
-    let aftermath = Self.aftermath(of: trial.faults)
+    let ordered = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
+    let faults = ordered.compactMap { fault in
+      (try? ScenarioReader.fault(text: fault.text, context)).map { (drawn: fault, planned: $0) }
+    }
+    let aftermath = max(Self.longestStretch(of: trial.faults), Self.longestDelay(of: faults))
     scenario.expectations = calm.expectations.map { expectation in
       switch expectation {
       case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
@@ -125,12 +129,11 @@ package struct HuntPoint: Sendable {
     scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
     if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
     if isReal { scenario.leaveTimeForFinalReads() }
-    let ordered = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
-    scenario.faults = ordered.compactMap { fault in
-      var planned = try? ScenarioReader.fault(text: fault.text, context)
+    scenario.faults = faults.map { fault, planned in
+      var planned = planned
       // One that began later would leave no time for the recovery and the final reads.
       let wait = max(fault.begins, window.upperBound - unused - fault.length) - fault.at
-      planned?.place?.patience = .milliseconds(wait.count / 1_000_000 + 1)
+      planned.place?.patience = .milliseconds(wait.count / 1_000_000 + 1)
       return planned
     }
     return scenario
@@ -138,7 +141,7 @@ package struct HuntPoint: Sendable {
 
   /// Delayed messages and syncs, queues and the backoff of TCP outlast a fault, by up to the time for which faults have acted without
   /// a break. That time is not the program's to answer for.
-  private static func aftermath(of faults: [Trial.Fault]) -> Nanoseconds {
+  private static func longestStretch(of faults: [Trial.Fault]) -> Nanoseconds {
     var (longest, stretch) = (Nanoseconds.zero, Nanoseconds.zero..<Nanoseconds.zero)
     for fault in faults.sorted(by: { $0.begins < $1.begins }) {
       let start = fault.begins > stretch.upperBound ? fault.begins : stretch.lowerBound
@@ -146,6 +149,17 @@ package struct HuntPoint: Sendable {
       longest = max(longest, stretch.upperBound - stretch.lowerBound)
     }
     return longest
+  }
+
+  /// The latencies of faults that act together add up, so that a message can be under way for longer than they last.
+  private static func longestDelay(of faults: [(drawn: Trial.Fault, planned: PlannedFault)]) -> Nanoseconds {
+    let delays = faults.compactMap { drawn, planned in
+      (planned.actions.first?.fault as? AddedLatency).map { (times: drawn.begins..<drawn.ends, added: $0.added) }
+    }
+    let sums = delays.map { one in
+      delays.filter { $0.times.contains(one.times.lowerBound) }.reduce(Nanoseconds.zero) { $0 + $1.added }
+    }
+    return sums.max() ?? .zero
   }
 }
 
