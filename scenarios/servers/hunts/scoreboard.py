@@ -233,7 +233,7 @@ parser.add_argument("--hunts", type=int, default=5, help="the number of hunts in
 parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
 parser.add_argument("--out", type=pathlib.Path, default="results/hunts/scoreboard", help="remove it after a change of the program")
 parser.add_argument("--jobs", type=int, default=os.cpu_count())
-arguments = parser.parse_args()
+arguments = parser.parse_intermixed_args()
 names = set(arguments.systems) or {system.name for system in SYSTEMS}
 if unknown := names - {each.name for system in SYSTEMS for each in [system, *system.bugs]}:
     parser.error(f"found {min(unknown)}; expected a system that --help lists, or a bug of results/bugs.md")
