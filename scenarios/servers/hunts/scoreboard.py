@@ -168,6 +168,11 @@ def hunt(system, mode, seed, seconds, bugs):
                 continue
             text = log.read_bytes()
             size = len(text)
+            # After a change of any program, the hunt drops its rows, and those that follow would not be counted.
+            identity = re.search(rb'"identity":"(\w+)"', text)
+            if identity and state.setdefault("identity", identity[1].decode()) != identity[1].decode():
+                process.send_signal(signal.SIGINT)
+                sys.exit(f"a program has changed since the last hunt in {out}; remove that folder")
             for row in map(json.loads, text.split(b"\n")[state["runs"]:-1]):
                 state["runs"] += 1
                 if row["verdict"] == "violation":
