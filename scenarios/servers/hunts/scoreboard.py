@@ -75,7 +75,7 @@ SYSTEMS = [
     System("redis", ("hunts/redis",), [
         Bug("redis-10924", f"{REDIS}/pull/10924", "WRONGPASS", control=("7.2.11", version("/opt/redis-7.2.11"))),
         Bug("redis-14058", f"{REDIS}/pull/14058", "Bad file format", [1], EXT4),
-        Bug("redis-3730", f"{REDIS}/issues/3730", "missed linearizable|no-element-is", [2]),
+        Bug("redis-3730", f"{REDIS}/issues/3730", "missed linearizable|no-element-is|nothing-invented", [2]),
         Bug("redis-lock", "https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html", "one-holder", control=FENCED),
     ]),
     System("redis-sentinel", ("redis-steady",), [
