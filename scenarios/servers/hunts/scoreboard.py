@@ -35,7 +35,7 @@ def version(folder):
 class Bug(NamedTuple):
     name: str
     report: str
-    # A pattern for the failure, and the points of the sweep at which it counts, from 0. No workload of the blind scenario can show
+    # A pattern for the failure with its faults, and the points of the sweep at which it counts, from 0. No workload of the blind scenario can show
     # a bug without points.
     failure: str
     points: list = range(100)
@@ -55,6 +55,8 @@ DEBIAN = "Debian's version", f"{SERVER}.environment.PATH=/usr/bin:/bin"
 FENCED = "`fenced-lock`", "workload.type=fenced-lock"
 EXT4 = "ext4", "disks.filesystem=ext4"
 SINGLE = range(2, 6)
+STALE_READ = Bug("etcd-20418", f"{ETCD}/20418", "missed linearizable", [0], ("3.4.16", version("/opt/etcd-3.4.16")))
+ONLY_DELAYS = "sweep={seeds: 1..1}", "hunt={without: [partition, link, slow, crash, power, disk, clock, hold_thread]}"
 SYSTEMS = [
     System("etcd", ("hunts/etcd",), [
         Bug("etcd-18089", f"{ETCD}/18089", r"left the deletion .* at revision (\d+) out of a watch from revision \1"),
@@ -63,8 +65,10 @@ SYSTEMS = [
         Bug("etcd-16596", f"{ETCD}/16596", "process-runs.*(invalid database|bus error|SIGBUS|too small|panic)"),
         Bug("etcd-17780", f"{ETCD}/17780", "one-event-for-each-revision"),
         Bug("etcd-15247", f"{ETCD}/15247", "read k and got nothing", []),
-        Bug("etcd-20418", f"{ETCD}/20418", "missed linearizable", [0], ("3.4.16", version("/opt/etcd-3.4.16"))),
+        STALE_READ,
     ]),
+    # This one is not blind: it has only the first point, and only the kinds of faults that the bug needs.
+    System("etcd-delays", ("hunts/etcd", *ONLY_DELAYS), [STALE_READ]),
     System("etcd-3.4.3", ("hunts/etcd", version("/opt/etcd-3.4.3")), [
         Bug("etcd-14370", f"{ETCD}/14370", "missed linearizable|no-element-is-lost", SINGLE, DEBIAN),
         Bug("etcd-11651", f"{ETCD}/11651", "missed linearizable", [], DEBIAN),
@@ -84,7 +88,7 @@ SYSTEMS = [
     System("nats", ("hunts/nats",), [
         Bug("nats-7564", f"{NATS}/7564", "missed linearizable.*loss of power", [0]),
         Bug("nats-7567", f"{NATS}/7567", "missed linearizable.*loss of power", [1]),
-        Bug("nats-7549", f"{NATS}/7549", "missed linearizable", [2], ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]")),
+        Bug("nats-7549", f"{NATS}/7549", "missed linearizable.*damage", [2], ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]")),
     ]),
     System("zookeeper", ("hunts/zookeeper",), [
         Bug("zookeeper-2332", f"{ZOOKEEPER}-2332", "EOFException"),
@@ -176,7 +180,8 @@ def hunt(system, mode, seed, seconds, bugs):
             for row in map(json.loads, text.split(b"\n")[state["runs"]:-1]):
                 state["runs"] += 1
                 if row["verdict"] == "violation":
-                    state["failures"].append([state["seconds"], row["lesson"]["point"], row["sentence"]])
+                    faults = [fault["action"] for fault in row.get("failed", {}).get("faults", [])]
+                    state["failures"].append([state["seconds"], row["lesson"]["point"], " ".join([row["sentence"], *faults])])
         process.send_signal(signal.SIGINT)
     times.write_text(json.dumps(state))
     return state
@@ -214,7 +219,7 @@ def print_hunts(pool, systems):
         hunts = [jobs[system.name, mode].result() for mode in arguments.modes]
         for bug in filter(lambda bug: bug.points, system.bugs):
             seconds, words = zip(*(median(bug, each) for each in hunts))
-            print(f"| {bug.name} | {' | '.join(words)} |", flush=True)
+            print(f"| {system.name} | {bug.name} | {' | '.join(words)} |", flush=True)
             if len(seconds) == 2 and not all(each.startswith(">") for each in words):
                 gains.append(seconds[1] / seconds[0])
     if gains:
@@ -223,7 +228,7 @@ def print_hunts(pool, systems):
 
 def print_scenarios(pool, systems):
     is_wrong = False
-    for row in pool.map(scenario_row, [bug for system in systems for bug in system.bugs]):
+    for row in pool.map(scenario_row, {bug.name: bug for system in systems for bug in system.bugs}.values()):
         print(row, flush=True)
         is_wrong |= row.endswith("WRONG")
     sys.exit(is_wrong)
