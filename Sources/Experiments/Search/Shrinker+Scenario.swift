@@ -169,6 +169,20 @@ extension Scenario {
     workload?.spreadFinalReads(until: .zero + duration)
   }
 
+  /// The scenario, followed by as much time for recovery and final reads as `original` has; nil if it needs none, or has them.
+  func withFinalReads(of original: Scenario) -> Scenario? {
+    guard let workload, workload.needsFinalReads, workload.finalReads == nil,
+      let stop = original.workload?.stop, let first = original.workload?.finalReads
+    else { return nil }
+    let count = UInt64(workload.mostFinalReads(through: cluster.nodes.count))
+    let reads = (0..<count).map { RequestID.firstFinal + $0 }
+    return changed {
+      $0.duration = duration + (Instant.zero + original.duration - stop)
+      $0.setFinalReads(Instant.zero + duration + (first - stop))
+      $0.workload?.only = workload.only.map { $0.filter { $0 < RequestID.firstFinal } + reads }
+    }
+  }
+
   /// The scenario with an earlier end. Everything before the new end stays the same.
   fileprivate func cut(to end: Nanoseconds) -> Scenario {
     let last = Instant.zero + end

@@ -90,8 +90,18 @@ package struct Shrinker {
   package var scenario: Scenario { best.scenario }
   package var size: Size { Size(best) }
 
-  /// Removes whatever is not needed, until nothing more can be removed or `goesOn` returns false.
+  /// Removes whatever is not needed, until nothing more can be removed or `goesOn` returns false. A workload that needs final reads
+  /// keeps them, so that the result passes once the defect is mended, and is not inconclusive.
   package mutating func shrink() {
+    let original = best.scenario
+    removeWhatIsNotNeeded()
+    // This run is made even if the time is up, because the result is of less use without it.
+    guard !isInterrupted(), let longer = best.scenario.withFinalReads(of: original) else { return }
+    runs += 1
+    if let result = attempt([longer])[0] { best = result }
+  }
+
+  private mutating func removeWhatIsNotNeeded() {
     keepPromise()
     cutTail()
     resolveFaults()

@@ -60,7 +60,12 @@ extension Scenario.WorkloadPlan {
 
   /// How long the final reads through this many servers can take, if they are not spread.
   package func longestReading(through servers: Int) -> Nanoseconds {
-    Self.readingInterval * Int64(operations.base.finalReads(after: mostOperations).count * (servers + 1)) + timeout
+    Self.readingInterval * Int64(mostFinalReads(through: servers)) + timeout
+  }
+
+  /// A bound for the number of final reads through this many servers.
+  package func mostFinalReads(through servers: Int) -> Int {
+    operations.base.finalReads(after: mostOperations).count * (servers + 1)
   }
 
   /// A bound for the numbers of the operations. It assumes that a client does not make more than one in a millisecond.

@@ -54,6 +54,26 @@ struct ShrinkTests {
     #expect(again.digest == shrinker.best.digest)
   }
 
+  @Test("The result has the final reads that its workload needs, so that it can pass")
+  func finalReads() throws {
+    var shrinker = try shrinker(
+      """
+      faultline: 1
+      name: set
+      duration: 20s
+      cluster: {nodes: 3}
+      workload: {type: set-full, clients: 2, rate: 20/s, start: 1s}
+      faults: [{at: 6s, for: 3s, partition: {groups: [[n1], [n2], [n3]]}}]
+      expect: [{recovers: {within: 20ms}}]
+      """)
+    shrinker.shrink()
+    #expect(shrinker.best.fingerprint == shrinker.target && shrinker.size.operations <= 4)
+    var tolerant = try scenario(ScenarioWriter.brief(shrinker.scenario))
+    tolerant.faults = []
+    tolerant.expectations = [.safety]
+    #expect(try Run(tolerant, telemetry: .off).perform().verdict == .pass)
+  }
+
   @Test(
     "A pinned scenario fails the same way with other seeds",
     arguments: [
