@@ -8,6 +8,9 @@ struct Slot: Hashable, Comparable, Sendable {
     (left.object.number, left.key, left.element) < (right.object.number, right.key, right.element)
   }
 
+  // The synthesized function would hash the name of the object, which is a string.
+  func hash(into hasher: inout Hasher) { hasher.combine(key << 32 ^ element) }
+
   /// Such as `the set`.
   var container: String { object == .nested ? "the set under key \(key)" : "the \(object.rawValue)" }
 
