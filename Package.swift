@@ -42,13 +42,41 @@ func name(of path: String) -> String {
 /// These modules do no work for each event or operation. The optimizer would take four fifths of their time in a build.
 let unoptimized = ["Library/Command", "Tools/Transcripts", "Tools/Mutants", "Tools/Yardsticks"]
 
+/// The modules that do the work of each simulated event. `./faultline pgo` records how often their branches are taken.
+let profiled = [
+  "Base/Primitives", "World/Kernel", "Protocols/Raft", "Protocols/CRDT", "Protocols/Replication",
+  "Protocols/Membership", "Protocols/Routing", "Protocols/ControlLoop", "Programs/RaftKV", "Programs/Mesh",
+  "Programs/Replica",
+]
+
+let recordsProfile = Context.environment["FAULTLINE_RECORD_PROFILE"] != nil
+
+/// The flags with which a release build optimizes a module. results/benchmarks.md has their gains.
+func optimization(of path: String) -> [String] {
+  if unoptimized.contains(path) { return ["-Onone"] }
+  // The replicated types are generic, and other modules can specialize only what they see.
+  var flags = ["Protocols/CRDT", "Protocols/Replication"].contains(path) ? ["-cross-module-optimization"] : []
+  #if compiler(>=6.3)
+  guard profiled.contains(path) else { return flags }
+  let profile = "\(Context.packageDirectory)/Sources/release.profdata"
+  flags += ["-Xfrontend", recordsProfile ? "-ir-profile-generate" : "-ir-profile-use=\(profile)"]
+  // Otherwise the compiler keeps the objects that it has made with another profile.
+  flags += ["-Xfrontend", "-disable-incremental-llvm-codegen"]
+  // LLVM inlines hot calls only within one of its modules, and otherwise has one for each file.
+  flags += ["-Xfrontend", "-enable-single-module-llvm-emission"]
+  // Otherwise the names of private functions in the profile contain the folder of the build.
+  flags += ["-Xllvm", "-static-func-full-module-prefix=false"]
+  #endif
+  return flags
+}
+
 func target(_ path: String, _ folders: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [])
   -> Target
 {
   .target(
     name: name(of: path), dependencies: own(folders) + products, path: "Sources/\(path)",
     resources: embeds.map { .embedInCode($0) },
-    swiftSettings: settings + (unoptimized.contains(path) ? [.unsafeFlags(["-Onone"])] : []))
+    swiftSettings: settings + [.unsafeFlags(optimization(of: path), .when(configuration: .release))])
 }
 
 func program(_ folder: String, _ folders: String, embeds: [String] = []) -> Target {
@@ -59,7 +87,8 @@ func program(_ folder: String, _ folders: String, embeds: [String] = []) -> Targ
 func executable(_ folder: String, _ folders: String, exclude: [String] = []) -> Target {
   .executableTarget(
     name: module(folder), dependencies: own("Command IncludedPrograms \(folders)") + [arguments],
-    path: "Sources/Tools/\(folder)", exclude: exclude, swiftSettings: settings)
+    path: "Sources/Tools/\(folder)", exclude: exclude, swiftSettings: settings,
+    linkerSettings: recordsProfile ? [.unsafeFlags(["-profile-generate"])] : [])
 }
 
 /// - Parameter simulates: whether the tests themselves do work that must be fast. Optimising the others takes longer than it

@@ -17,11 +17,14 @@ package struct WorkTree: Sendable {
 
   package var tree: String { "\(folder)/tree" }
 
+  /// Guides the optimizer. It is the only file among the sources that is not text.
+  private static let profile = "Sources/release.profdata"
+
   /// The package's sources by path.
   package func sources() throws -> [String: String] {
     var sources: [String: String] = [:]
     let below = try FileManager.default.subpathsOfDirectory(atPath: "\(home)/Sources").map { "Sources/\($0)" }
-    for path in ["Package.swift", "Package.resolved"] + below {
+    for path in ["Package.swift", "Package.resolved"] + below where path != Self.profile {
       var isFolder: ObjCBool = false
       guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isFolder), !isFolder.boolValue
       else { continue }
@@ -34,12 +37,7 @@ package struct WorkTree: Sendable {
   /// again.
   package func settle(on files: [String: String]) throws {
     let manager = FileManager.default
-    try manager.createDirectory(atPath: tree, withIntermediateDirectories: true)
-    // The manifest refers to the folder of the tests, which must therefore exist. A build of the program reads no
-    // tests.
-    if (try? manager.destinationOfSymbolicLink(atPath: "\(tree)/Tests")) == nil {
-      try manager.createSymbolicLink(atPath: "\(tree)/Tests", withDestinationPath: "\(home)/Tests")
-    }
+    try manager.createDirectory(atPath: "\(tree)/Sources", withIntermediateDirectories: true)
     for path in (try? manager.subpathsOfDirectory(atPath: "\(tree)/Sources")) ?? []
     where files["Sources/\(path)"] == nil {
       var isFolder: ObjCBool = false
@@ -52,6 +50,11 @@ package struct WorkTree: Sendable {
       try manager.createDirectory(
         atPath: (place as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
       try Data(text.utf8).write(to: URL(fileURLWithPath: place))
+    }
+    // The manifest refers to these, which must therefore exist. No defect changes them.
+    for path in ["Tests", Self.profile]
+    where (try? manager.destinationOfSymbolicLink(atPath: "\(tree)/\(path)")) == nil {
+      try manager.createSymbolicLink(atPath: "\(tree)/\(path)", withDestinationPath: "\(home)/\(path)")
     }
   }
 

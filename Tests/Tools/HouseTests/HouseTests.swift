@@ -65,7 +65,8 @@ struct HouseTests {
 
   @Test("A module imports nothing from a higher floor")
   func downwards() throws {
-    #expect(try Set(FileManager.default.contentsOfDirectory(atPath: Self.sources.path)) == Set(Self.floors))
+    let names = try FileManager.default.contentsOfDirectory(atPath: Self.sources.path)
+    #expect(Set(names) == Set(Self.floors + ["release.profdata"]))
     let height = { Self.floors.firstIndex(of: Self.floor(of: $0))! }
     for (module, imports) in Self.imports {
       for other in imports { #expect(height(other) <= height(module), "\(module) imports \(other)") }
