@@ -31,7 +31,10 @@ sweep:
         - actions:
             - {membership: {turn: random}, weight: 3}
             - {membership: {turn: some}, weight: 3}
+            - {membership: {add: random, remove: random}}
+            - {membership: {remove: leader}}
             - {membership: {learn: random}}
+            - {membership: abandon}
             - {transfer_leadership: random}
         - *all
       - - {nodes: 5, raft: {snapshots: *snapshots}}

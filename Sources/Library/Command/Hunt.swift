@@ -68,7 +68,7 @@ final class Hunt {
     news.reduce(&first)
     calmBehaviors = first.behaviors
     news.add(first)
-    self.corpus.learn(first, hasPassed: calm.verdict != .violation)
+    self.corpus.learn(first, verdict: calm.huntVerdict)
     for mark in calm.marks { marks[mark.name] = mark.count > 0 }
     let own = Set(log.own.map(\.trial))
     for (number, row) in rows {
@@ -142,6 +142,6 @@ final class Hunt {
 
   private func learn(_ row: TrialLog.Row) {
     guard let lesson = row.lesson else { return }
-    corpus.learn(lesson, hasPassed: row.verdict == .pass)
+    corpus.learn(lesson, verdict: row.verdict)
   }
 }

@@ -1,3 +1,4 @@
+import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
@@ -28,5 +29,28 @@ struct FaultPatternTests {
       ["run", "power"],
     ]
     #expect(kinds == expected)
+  }
+
+  @Test("Real clients sometimes give up early, and such a run does not judge the recovery")
+  func impatience() throws {
+    let text = """
+      faultline: 1
+      name: a
+      duration: 20s
+      cluster: {nodes: 3, program: server, server: {command: redis-server, client: {ready: redis}}}
+      workload: {type: register, clients: 3, think: 100ms, timeout: 2s}
+      expect: [linearizable, {recovers: {within: 2s}}]
+      """
+    let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
+    let corpus = Corpus([point], seed: 1, isGuided: false)
+    let runs = (1...100).map { point.scenario(of: corpus.order($0).trial) }
+    let changed = runs.filter { $0.workload?.timeout != .seconds(2) }
+    #expect((10...40).contains(changed.count))
+    for run in changed {
+      let written = try ScenarioReader.read(text: ScenarioWriter.yaml(run), file: "a.yaml")
+      #expect(written.workload?.timeout == .milliseconds(400))
+      #expect(written.workload?.stop == run.workload?.stop)
+      #expect(written.expectations.count == 1)
+    }
   }
 }

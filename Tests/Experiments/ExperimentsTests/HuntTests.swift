@@ -1,7 +1,9 @@
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineWorkloads
 import FaultlineWorld
 import Foundation
 import Testing
@@ -52,6 +54,33 @@ struct HuntRunTests {
     #expect(try count(runs(("network.transport", "datagram"), ("hunt.without", "[link]"))) == 0)
   }
 
+  @Test("Some runs have a single key, and none has a key or a function that the scenario does not have")
+  func workloads() throws {
+    func registers(_ mix: String) throws -> Set<Register> {
+      let runs = try runs(("workload.mix", mix), ("workload.keys", "8"))
+      return Set(runs.compactMap { $0.workload?.operations.base as? Register })
+    }
+    let varied = try registers("{get: 40%, put: 30%, delete: 30%}")
+    #expect(Set(varied.map(\.distribution.count)) == [1, 8])
+    #expect(Set(varied.map { $0.weights[0] }) == [40_000, 80_000])
+    #expect(varied.allSatisfy { $0.functions == [.get, .put, .delete] })
+    #expect(try registers("{get: 50%, append: 50%}").allSatisfy { $0.distribution.count == 8 })
+    #expect(try registers("{put: 100%}").count == 1)
+  }
+
+  @Test("If the majority is spared, the leader has faults only at one moment, and then no other node has any")
+  func minority() throws {
+    let texts = try runs(("hunt.nodes", "minority")).map { run in
+      ScenarioWriter.yaml(run).split(separator: "\n").filter { $0.hasPrefix("  - {id:") }
+    }
+    let ofLeader = texts.filter { $0.contains { $0.contains("leader") } }
+    #expect(ofLeader.count >= 10)
+    for faults in ofLeader {
+      #expect(faults.allSatisfy { $0.contains("leader") })
+      #expect(Set(faults.map { $0.firstMatch(of: /at: \w+/)?.output }).count == 1)
+    }
+  }
+
   @Test("The time for a recovery begins when the last delayed message can have arrived")
   func delays() throws {
     for run in try runs(("hunt.without", "[partition, link, slow, crash, power, disk, clock]")) {
@@ -66,5 +95,48 @@ struct HuntRunTests {
         }
       }
     }
+  }
+}
+
+@Suite("What a hunt spends its time on")
+struct HuntShareTests {
+  private func corpus(points: Int) throws -> Corpus {
+    let scenario = try ScenarioReader.read(path: "\(Shelf.root)/scenarios/raft/leader-crash.yaml")
+    return Corpus(Array(repeating: HuntPoint(scenario, settings: ""), count: points), seed: 1, isGuided: true)
+  }
+
+  /// A lesson as the file of a hunt has it.
+  private func lesson(point: Int = 0, _ fields: String = #""sites": []"#) throws -> Lesson {
+    let text = #"{"point": \#(point), "cost": 1000, "hadFault": true, "behaviors": [], \#(fields)}"#
+    return try JSONDecoder().decode(Lesson.self, from: Data(text.utf8))
+  }
+
+  @Test("A point at which a tenth of the runs has failed gets about a tenth of the time of another one")
+  func findings() throws {
+    var corpus = try corpus(points: 2)
+    for number in 1...200 {
+      corpus.learn(try lesson(point: 0), verdict: number.isMultiple(of: 10) ? .violation : .pass)
+      corpus.learn(try lesson(point: 1), verdict: .pass)
+    }
+    #expect((50...150).contains((10..<1_010).count { corpus.order($0).trial.point == 0 }))
+  }
+
+  @Test("Fewer runs are aimed at sites when many have been, also if new sites remain")
+  func sites() throws {
+    var corpus = try corpus(points: 1)
+    let moments = #"[{"node": "n1", "at": 3000000000, "since": 0, "nth": 1}]"#
+    let sites = (1...500).map {
+      #"{"kind": "call", "behavior": \#($0), "moments": \#(moments), "count": 1, "priority": 12}"#
+    }
+    let kept = #"{"point": 0, "rules": 0, "world": 77, "faults": []}"#
+    corpus.learn(try lesson(#""sites": [\#(sites.joined(separator: ", "))], "kept": \#(kept)"#), verdict: .pass)
+    func aimedRuns() throws -> Int {
+      let trials = try (10..<510).map { try JSONEncoder().encode(corpus.order($0).trial) }
+      return trials.count { String(decoding: $0, as: UTF8.self).contains(/"world":77\b/) }
+    }
+    let early = try aimedRuns()
+    for site in 1...200 { corpus.learn(try lesson(#""aim": \#(site), "sites": []"#), verdict: .pass) }
+    #expect(early > 100)
+    #expect(try (1..<early / 3).contains(aimedRuns()))
   }
 }

@@ -1,4 +1,5 @@
 import FaultlineExperiments
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineWorld
 
@@ -43,11 +44,14 @@ package struct Corpus {
     var entries: [Site.Kind: [Entry]] = [:]
     var positions: [UInt64: (kind: Site.Kind, index: Int)] = [:]
     var timeouts: [Nanoseconds] = []
-    var (runs, passes, cost) = (0.0, 0.0, 0.0)
+    var (runs, passes, failures, cost) = (0.0, 0.0, 0.0, 0.0)
 
-    /// A point gets time in proportion to its nodes. One whose runs nearly all fail gets less, because the first failure of a run hides
-    /// the others.
-    func weight(nodes: Int) -> Double { Double(nodes) * max(0.2, (passes + 1) / (runs + 1)) * runs / max(1, cost) }
+    /// A point gets time in proportion to its nodes, and less with each failure: further runs there mostly repeat a finding, and the
+    /// first failure of a run hides the others.
+    func weight(nodes: Int) -> Double {
+      let promise = (passes + 1) / (runs + 1) * 2 / (2 + failures)
+      return Double(nodes) * max(0.1, promise) * runs / max(1, cost)
+    }
   }
 
   package let points: [HuntPoint]
@@ -72,16 +76,17 @@ package struct Corpus {
 
   // MARK: Learning
 
-  package mutating func learn(_ lesson: Lesson, hasPassed: Bool) {
+  package mutating func learn(_ lesson: Lesson, verdict: Verdict) {
     var known = exchange(&knowledge[lesson.point], with: Knowledge())
     defer { knowledge[lesson.point] = known }
     known.behaviors.formUnion(lesson.behaviors)
     known.runs += 1
-    known.passes += hasPassed ? 1 : 0
+    known.passes += verdict == .pass ? 1 : 0
+    known.failures += verdict == .violation ? 1 : 0
     known.cost += Double(lesson.cost)
     if let (kind, index) = lesson.aim.flatMap({ known.positions[$0] }) { known.entries[kind]?[index].tries += 1 }
     if let timeout = lesson.timeout { known.timeouts.append(timeout.wrappedValue) }
-    guard let trial = lesson.kept else { return }
+    guard let trial = lesson.kept, points[lesson.point].canVary(trial) else { return }
     for site in lesson.sites {
       let entry = Entry(site: site, trial: trial)
       guard let (kind, index) = known.positions[site.behavior] else {
@@ -119,7 +124,7 @@ package struct Corpus {
     let weights = zip(knowledge, points).map { $0.weight(nodes: $1.calm.cluster.nodes.count) }
     let point = due?.point ?? (isWeighted ? draws.index(weighted: weights) : pointInTurn(number))
     let entries = isGuided ? knowledge[point].entries : [:]
-    let entry = due == nil ? Self.choose(from: entries, &draws) : nil
+    let entry = due == nil ? Self.choose(from: entries, nodes: points[point].calm.cluster.nodes.count, &draws) : nil
     var trial = entry?.trial ?? Trial(point: point, rules: points[point].rules, world: draws.word())
     // The run without faults has no speeds of its own, and other runs come to its places too.
     if trial.world == nil, trial.faults.isEmpty, entry?.site.kind != .progress { trial.world = draws.word() }
@@ -134,17 +139,23 @@ package struct Corpus {
       faults.draw()
     }
     trial.faults = faults.faults
+    if entry == nil { trial.workloadChanges = faults.drawWorkloadChanges() }
     trial.clientsStop = faults.clientsStop.map(Stored.init)
     return order(trial, aim: entry?.site.behavior)
   }
 
-  /// Returns nil for a run with new faults. These are half of the runs, and more when all sites have been tried often.
+  /// Returns nil for a run with new faults. These are at least half of the runs.
   ///
   /// A server has far more functions than kinds of calls, so the kind of site is chosen first.
-  private static func choose(from entries: [Site.Kind: [Entry]], _ draws: inout Draws) -> Entry? {
+  private static func choose(from entries: [Site.Kind: [Entry]], nodes: Int, _ draws: inout Draws) -> Entry? {
     let kinds = Site.Kind.allCases.compactMap { entries[$0] }
     let weights = kinds.map { $0.map(\.weight).max() ?? 0 }
-    guard let best = weights.max(), draws.index(weighted: [min(best, 2), 2]) == 0 else { return nil }
+    guard let best = weights.max() else { return nil }
+    // A large server never runs out of sites, but the best ones are tried first, and replicas hide what happens to one node.
+    let tries = kinds.joined().reduce(0) { $0 + $1.tries }
+    let usual = min(best, 4) / Double(nodes) * 32 / Double(32 + tries)
+    let guidance = entries[.progress]?.map(\.weight).max() ?? 0
+    guard draws.index(weighted: [min(max(usual, guidance), 2), 2]) == 0 else { return nil }
     let candidates = kinds[draws.index(weighted: weights)]
     return candidates[draws.index(weighted: candidates.map(\.weight))]
   }

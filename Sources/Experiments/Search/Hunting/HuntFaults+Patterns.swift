@@ -12,7 +12,7 @@ enum FaultPattern: CaseIterable {
   case damagedRestart
   /// All nodes lose their power together.
   case outage
-  /// The leader is cut off from the nodes but not from the clients, and its clock may go back.
+  /// The leader is cut off from the nodes but not from the clients, and its clock may go back or run slow.
   case deposedLeader
   /// One node misses some writes, a second one loses its power, and these two then form a quorum.
   case forgetfulQuorum
@@ -26,12 +26,14 @@ enum FaultPattern: CaseIterable {
   /// another time.
   case lateAnswers
 
-  /// How often it is drawn. Some have many more ways to go than others.
-  var weight: Double {
+  /// How often it is drawn. Some have many more ways to go than others, and a lease under drift fails only at one edge.
+  func weight(at point: HuntPoint) -> Double {
     switch self {
+    case .deposedLeader where point.drift > 0: 12
     case .pausedClients, .damagedRestart, .lateAnswers: 4
+    case .deposedLeader: 3
     case .outage, .forgetfulQuorum: 2
-    case .deposedLeader, .slowReplica, .stalledLeader, .interruptedAction: 1
+    case .slowReplica, .stalledLeader, .interruptedAction: 1
     }
   }
 
@@ -42,7 +44,7 @@ enum FaultPattern: CaseIterable {
     return switch self {
     case .pausedClients: has(.pause) && point.clientsHoldState && point.calm.workload?.clients ?? 0 > 1
     case .damagedRestart: has(.damage) && has(.crash)
-    case .outage: has(.power) || has(.crash)
+    case .outage: (has(.power) || has(.crash)) && !point.plan.sparesMajority
     case .deposedLeader: has(.partition) && nodes > 1
     case .forgetfulQuorum: has(.partition) && has(.power) && point.victims.count > 2 && !point.plan.sparesMajority
     case .slowReplica: has(.latency) && nodes > 1
@@ -60,20 +62,30 @@ extension HuntFaults {
   mutating func draw(_ pattern: FaultPattern, isLong: Bool) {
     let usual = timeout.map { min(span * 3 / 4, draws.time($0 * 2, $0 * 4)) } ?? draws.time(pace, pace * 2)
     let length = isLong ? draws.time(span / 2, span * 3 / 4) : usual
+    self.pattern = pattern
     var start = window.lowerBound + draws.time(length / 16, length / 4)
+    // A minority that is chosen before the run seldom has the leader. The leader alone is one too, but only once.
+    if point.plan.sparesMajority, mayStrikeLeader, [.deposedLeader, .stalledLeader].contains(pattern) {
+      _ = add(pattern, to: "leader", at: start, for: length)
+      return
+    }
     while start < window.upperBound - length / 4, faults.count < mostFaults {
       let rest = draws.time(length / 8, length)
-      start = start + max(Nanoseconds(1), add(pattern, at: start, for: length) + rest)
+      let taken = add(pattern, to: hasLeader ? "leader" : nil, at: start, for: length)
+      start = start + max(Nanoseconds(1), taken + rest)
     }
     let last = faults.last { $0.action.hasPrefix("power") || $0.action.hasPrefix("crash") }
     if pattern.losesData, let last { mayStopClients(at: last.begins) }
   }
 
   /// Returns how long it takes.
-  private mutating func add(_ pattern: FaultPattern, at start: Nanoseconds, for length: Nanoseconds) -> Nanoseconds
-  {
+  ///
+  /// - Parameter leader: its selector; nil if any node has to take its place.
+  private mutating func add(
+    _ pattern: FaultPattern, to leader: String?, at start: Nanoseconds, for length: Nanoseconds
+  ) -> Nanoseconds {
     let (node, all) = (draws.one(of: victims), Spelling.list(victims))
-    let leader = hasLeader ? "leader" : node
+    let leader = leader ?? node
     let downtime = draws.time(length / 500, length / 20)
     switch pattern {
     case .pausedClients: append(pauseOfClients, on: node, at: start, for: length)
@@ -94,8 +106,12 @@ extension HuntFaults {
       return delay + downtime
     case .deposedLeader:
       let cuts = ["isolate: \(leader)", "from: \(leader), to: others", "from: others, to: \(leader)"]
-      append("partition: {\(cuts[draws.index(weighted: [3, 1, 1])])}", on: leader, at: start, for: length)
-      guard point.kinds.contains(.clock), canStepClock, draws.happens(onceIn: 2) else { break }
+      // An outage is most likely if a part of the messages still arrives.
+      let cut = cuts[draws.index(weighted: [point.longestOutage == nil ? 3 : 1, 1, 1])]
+      append("partition: {\(cut)}", on: leader, at: start, for: length)
+      guard point.kinds.contains(.clock) else { break }
+      if point.drift > 0 { addDrift(on: leader, at: start, for: length) }
+      guard canStepClock, draws.happens(onceIn: 2) else { break }
       append("clock: {nodes: \(leader), step: -\(Units.text(largestClockStep))}", on: leader, at: start, for: .zero)
     case .forgetfulQuorum:
       var informed = victims.filter { $0 != node }

@@ -38,11 +38,16 @@ struct HuntFaults {
   var faults: [Trial.Fault] = []
   /// As in `Trial`.
   var clientsStop: Nanoseconds?
+  /// nil if the faults are random ones.
+  var pattern: FaultPattern?
 
   /// Each fault of a real program costs several slow runs when a failure is shrunk.
   var mostFaults: Int { point.isReal ? 32 : 200 }
   private var sparesNodes: Bool { plan.sparesMajority || !plan.spared.isEmpty }
-  var hasLeader: Bool { !sparesNodes && point.calm.cluster.program.settings.findsLeader }
+  /// Whether a fault may act on the leader, whichever node that is.
+  var mayStrikeLeader: Bool { plan.spared.isEmpty && point.calm.cluster.program.settings.findsLeader }
+  /// Whether any number of faults may.
+  var hasLeader: Bool { mayStrikeLeader && !plan.sparesMajority }
   var canStepClock: Bool { faults.count { $0.action.hasPrefix("clock") && $0.length == .zero } < mostClockSteps }
   var largestClockStep: Nanoseconds { plan.clockError / Int64(mostClockSteps) }
   /// One client goes on, and overtakes the others.
@@ -113,8 +118,9 @@ struct HuntFaults {
   // MARK: Times
 
   mutating func draw() {
-    if case let patterns = point.patterns, !patterns.isEmpty, draws.happens(onceIn: point.isReal ? 2 : 6) {
-      let pattern = patterns[draws.index(weighted: patterns.map(\.weight))]
+    let patterns = point.patterns
+    if !patterns.isEmpty, draws.happens(onceIn: point.isReal || plan.sparesMajority ? 2 : 6) {
+      let pattern = patterns[draws.index(weighted: patterns.map { $0.weight(at: point) })]
       return draw(pattern, isLong: point.isReal && draws.happens(onceIn: timeout == nil ? 2 : 5))
     }
     fill(window)
@@ -214,7 +220,7 @@ struct HuntFaults {
   ) {
     switch source {
     case .kind(.clock) where point.drift > 0 && !draws.happens(onceIn: 3):
-      addDrift(on: subject, at: start)
+      addDrift(on: subject, at: start, for: draws.time(pace * 2, pace * 8))
     case .action(let branch):
       let length = min(span, branch.length.value(at: draws.word()))
       let action = point.text(of: branch)
@@ -244,8 +250,8 @@ struct HuntFaults {
   }
 
   /// A lease fails first if its holder has the slowest clock that the scenario allows, and the others the fastest.
-  private mutating func addDrift(on subject: String, at start: Nanoseconds) {
-    let (share, length) = ("\(Double(point.drift) / 10_000)%", draws.time(pace * 2, pace * 8))
+  mutating func addDrift(on subject: String, at start: Nanoseconds, for length: Nanoseconds) {
+    let share = "\(Double(point.drift) / 10_000)%"
     if !sparesNodes { append("clock: {nodes: all, fast: \(share)}", on: subject, at: start, for: length) }
     append("clock: {nodes: \(subject), slow: \(share)}", on: subject, at: start, for: length)
   }

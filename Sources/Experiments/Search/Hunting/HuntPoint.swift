@@ -32,6 +32,7 @@ package struct HuntPoint: Sendable {
   var victims: [String] { calm.cluster.nodes.filter { !plan.spared.contains($0) } }
   /// The longest outage that the majority, which the faults spare, may have. No fault acts on the clients if there is one.
   var longestOutage: Nanoseconds? { calm.expectations.lazy.compactMap(\.longestOutage).first }
+  var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
   var patterns: [FaultPattern] { FaultPattern.allCases.filter { $0.isPossible(at: self) } }
 
   package init(_ scenario: Scenario, settings: String) {
@@ -61,6 +62,11 @@ package struct HuntPoint: Sendable {
   /// Whether the clients can stop at this time, and still read everything at the end.
   func canStopClients(at time: Nanoseconds) -> Bool {
     calm.workload?.finalReads != nil && window.contains(time) && longestOutage == nil
+  }
+
+  /// Later faults could not keep to a minority that a role has decided.
+  func canVary(_ trial: Trial) -> Bool {
+    !plan.sparesMajority || trial.faults.allSatisfy { $0.subject != "leader" }
   }
 
   func action(of fault: Trial.Fault) -> PlannedFault.Branch? { plan.actions.first { text(of: $0) == fault.action } }
@@ -129,6 +135,7 @@ package struct HuntPoint: Sendable {
     scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
     if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
     if isReal { scenario.leaveTimeForFinalReads() }
+    for change in trial.workloadChanges ?? [] where workloadChanges.contains(change) { change.apply(to: &scenario) }
     scenario.faults = faults.map { fault, planned in
       var planned = planned
       // One that began later would leave no time for the recovery and the final reads.
@@ -187,6 +194,10 @@ extension Scenario {
   fileprivate mutating func stopClients(at time: Instant) {
     guard let stop = workload?.stop else { return }
     workload?.stop = min(stop, time)
+    leaveOutRecovery()
+  }
+
+  mutating func leaveOutRecovery() {
     expectations.removeAll { if case .recovers = $0 { true } else { false } }
     if expectations.isEmpty { expectations = [.safety] }
   }

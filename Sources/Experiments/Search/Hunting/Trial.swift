@@ -40,6 +40,7 @@ package struct Trial: Codable, Sendable {
   let rules: UInt64
   /// It decides the seed and the speeds of the run; nil for those of the scenario.
   var world: UInt64?
+  var workloadChanges: [WorkloadChange]?
   var faults: [Fault] = []
   /// When the clients begin no further operation but their final reads; nil if they go on.
   var clientsStop: Stored?
