@@ -31,19 +31,24 @@ struct FaultPatternTests {
     #expect(kinds == expected)
   }
 
-  @Test("Real clients sometimes give up early, and such a run does not judge the recovery")
-  func impatience() throws {
+  /// The scenarios of the first runs in real servers.
+  private func runs(expecting expectations: String) throws -> [Scenario] {
     let text = """
       faultline: 1
       name: a
       duration: 20s
       cluster: {nodes: 3, program: server, server: {command: redis-server, client: {ready: redis}}}
       workload: {type: register, clients: 3, think: 100ms, timeout: 2s}
-      expect: [linearizable, {recovers: {within: 2s}}]
+      expect: \(expectations)
       """
     let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
     let corpus = Corpus([point], seed: 1, isGuided: false)
-    let runs = (1...100).map { point.scenario(of: corpus.order($0).trial) }
+    return (1...100).map { point.scenario(of: corpus.order($0).trial) }
+  }
+
+  @Test("Real clients sometimes give up early, and such a run does not judge the recovery")
+  func impatience() throws {
+    let runs = try runs(expecting: "[linearizable, {recovers: {within: 2s}}]")
     let changed = runs.filter { $0.workload?.timeout != .seconds(2) }
     #expect((10...40).contains(changed.count))
     for run in changed {
@@ -52,5 +57,21 @@ struct FaultPatternTests {
       #expect(written.workload?.stop == run.workload?.stop)
       #expect(written.expectations.count == 1)
     }
+  }
+
+  @Test("The final reads begin when the last delayed message can have arrived")
+  func finalReads() throws {
+    var delays = 0
+    for run in try runs(expecting: "[linearizable]") {
+      let start = try #require(run.workload?.finalReads)
+      #expect(start + .seconds(2) < .zero + run.duration)
+      for fault in run.faults {
+        guard case .once(_, let until, let action) = fault.schedule, let latency = action.fault as? AddedLatency
+        else { continue }
+        delays += 1
+        #expect(until + latency.added <= start)
+      }
+    }
+    #expect(delays > 20)
   }
 }

@@ -70,14 +70,12 @@ struct HuntRunTests {
 
   @Test("If the majority is spared, the leader has faults only at one moment, and then no other node has any")
   func minority() throws {
-    let texts = try runs(("hunt.nodes", "minority")).map { run in
-      ScenarioWriter.yaml(run).split(separator: "\n").filter { $0.hasPrefix("  - {id:") }
-    }
-    let ofLeader = texts.filter { $0.contains { $0.contains("leader") } }
+    let ofLeader = try runs(("hunt.nodes", "minority")).filter { $0.faults.contains { $0.name.contains("leader") } }
     #expect(ofLeader.count >= 10)
-    for faults in ofLeader {
-      #expect(faults.allSatisfy { $0.contains("leader") })
-      #expect(Set(faults.map { $0.firstMatch(of: /at: \w+/)?.output }).count == 1)
+    for run in ofLeader {
+      #expect(run.faults.allSatisfy { $0.name.contains("leader") })
+      let starts = run.faults.map { if case .once(let at, _, _) = $0.schedule { at } else { Instant.never } }
+      #expect(Set(starts).count == 1)
     }
   }
 

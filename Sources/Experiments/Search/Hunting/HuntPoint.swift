@@ -120,7 +120,8 @@ package struct HuntPoint: Sendable {
     let faults = ordered.compactMap { fault in
       (try? ScenarioReader.fault(text: fault.text, context)).map { (drawn: fault, planned: $0) }
     }
-    let aftermath = max(Self.longestStretch(of: trial.faults), Self.longestDelay(of: faults))
+    let delays = Self.delays(of: faults)
+    let aftermath = max(Self.longestStretch(of: trial.faults), delays.map(\.sum).max() ?? .zero)
     scenario.expectations = calm.expectations.map { expectation in
       switch expectation {
       case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
@@ -134,7 +135,8 @@ package struct HuntPoint: Sendable {
     let needed = scenario.expectations == calm.expectations ? .zero : aftermath
     scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
     if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
-    if isReal { scenario.leaveTimeForFinalReads() }
+    let lastArrival = delays.map { $0.ends + $0.sum }.max() ?? .zero
+    if isReal { scenario.leaveTimeForFinalReads(notBefore: .zero + lastArrival) }
     for change in trial.workloadChanges ?? [] where workloadChanges.contains(change) { change.apply(to: &scenario) }
     scenario.faults = faults.map { fault, planned in
       var planned = planned
@@ -159,14 +161,16 @@ package struct HuntPoint: Sendable {
   }
 
   /// The latencies of faults that act together add up, so that a message can be under way for longer than they last.
-  private static func longestDelay(of faults: [(drawn: Trial.Fault, planned: PlannedFault)]) -> Nanoseconds {
+  private static func delays(of faults: [(drawn: Trial.Fault, planned: PlannedFault)]) -> [(
+    ends: Nanoseconds, sum: Nanoseconds
+  )] {
     let delays = faults.compactMap { drawn, planned in
       (planned.actions.first?.fault as? AddedLatency).map { (times: drawn.begins..<drawn.ends, added: $0.added) }
     }
-    let sums = delays.map { one in
-      delays.filter { $0.times.contains(one.times.lowerBound) }.reduce(Nanoseconds.zero) { $0 + $1.added }
+    return delays.map { one in
+      let together = delays.filter { $0.times.contains(one.times.lowerBound) }
+      return (one.times.upperBound, together.reduce(Nanoseconds.zero) { $0 + $1.added })
     }
-    return sums.max() ?? .zero
   }
 }
 
@@ -203,11 +207,14 @@ extension Scenario {
   }
 
   /// The first attempt of a read may time out on a connection that a fault has broken.
-  fileprivate mutating func leaveTimeForFinalReads() {
-    guard let old = workload, let start = old.finalReads, healAt == .zero + duration else { return }
-    healAt = max(healAt, start + old.timeout + old.timeout / 2)
-    duration = healAt - Instant.zero
-    workload?.spreadFinalReads(until: healAt)
+  ///
+  /// - Parameter earliest: when the last delayed message can have arrived. It holds up all later ones on its connection.
+  fileprivate mutating func leaveTimeForFinalReads(notBefore earliest: Instant) {
+    guard let old = workload, let planned = old.finalReads else { return }
+    let start = max(planned, earliest)
+    workload?.finalReads = start
+    duration = max(duration + (start - planned), start + old.timeout + old.timeout / 2 - Instant.zero)
+    workload?.spreadFinalReads(until: .zero + duration)
   }
 
   /// Returns nil if its program has no such key.
