@@ -176,11 +176,24 @@ extension Scenario {
     else { return nil }
     let count = UInt64(workload.mostFinalReads(through: cluster.nodes.count))
     let reads = (0..<count).map { RequestID.firstFinal + $0 }
+    let start = max(Instant.zero + duration + (first - stop), min(first, lastDelayedArrival))
     return changed {
-      $0.duration = duration + (Instant.zero + original.duration - stop)
-      $0.setFinalReads(Instant.zero + duration + (first - stop))
+      $0.duration = original.duration + (start - first)
+      $0.setFinalReads(start)
       $0.workload?.only = workload.only.map { $0.filter { $0 < RequestID.firstFinal } + reads }
     }
+  }
+
+  /// A bound for the arrival of the messages that its faults delay, without those that repeat. Such a message holds up its connection.
+  private var lastDelayedArrival: Instant {
+    var (end, sum) = (Instant.zero, Nanoseconds.zero)
+    for fault in faults {
+      guard case .once(_, let until, let action) = fault.schedule, let latency = action.fault as? AddedLatency
+      else { continue }
+      end = max(end, until)
+      sum = sum + latency.added
+    }
+    return end + sum
   }
 
   /// The scenario with an earlier end. Everything before the new end stays the same.

@@ -74,6 +74,28 @@ struct ShrinkTests {
     #expect(try Run(tolerant, telemetry: .off).perform().verdict == .pass)
   }
 
+  @Test("These final reads wait for the messages that a fault has delayed")
+  func delayedFinalReads() throws {
+    var shrinker = try shrinker(
+      """
+      faultline: 1
+      name: set
+      duration: 30s
+      cluster: {nodes: 3}
+      workload: {type: set-full, clients: 2, rate: 20/s, start: 1s, stop: 27s, final_reads: 27100ms}
+      faults: [{at: 6s, for: 1s, latency: {from: all, to: all, add: 8s}}]
+      expect: [{recovers: {within: 20ms}}]
+      """)
+    shrinker.shrink()
+    guard case .once(_, let until, let action)? = shrinker.scenario.faults.first?.schedule else {
+      Issue.record("the fault is gone")
+      return
+    }
+    let added = try #require(action.fault as? AddedLatency).added
+    #expect(added > .seconds(1))
+    #expect(try #require(shrinker.scenario.workload?.finalReads) >= until + added)
+  }
+
   @Test(
     "A pinned scenario fails the same way with other seeds",
     arguments: [
