@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # check_accusations.sh PROGRAM SECONDS FOLDER: hunts in correct programs for about this time on one core, and fails if there is a finding.
-# The same command goes on where the last one has ended.
+# The same command goes on where the last one has ended. With another SEED and another folder, it makes other runs.
 set -euo pipefail
 program=$1 seconds=$2 out=$3 status=0
 root=$(dirname "$0")/../..
@@ -11,7 +11,7 @@ sh "$servers/crashes/build.sh"
 hunt() {
   local code=0
   mkdir -p "$out/$1"
-  "$program" hunt "${@:3}" --for "$((seconds * $2 * 10))ms" --jobs 1 --shrink 10s --out "$out/$1" >"$out/$1.txt" 2>&1 || code=$?
+  "$program" hunt "${@:3}" --for "$((seconds * $2 * 10))ms" --seed "${SEED-1}" --jobs 1 --shrink 10s --out "$out/$1" >"$out/$1.txt" 2>&1 || code=$?
   echo "$1: exit code $code,$(grep -oh '"verdict":"[a-z_]*' "$out/$1"/trials-* | cut -d '"' -f 4 | sort | uniq -c | tr -s ' \n' ' ')"
   [ $code = 0 ] || [ $code = 2 ] || { cat "$out/$1.txt" && status=1; }
 }

@@ -55,8 +55,6 @@ DEBIAN = "Debian's version", f"{SERVER}.environment.PATH=/usr/bin:/bin"
 FENCED = "`fenced-lock`", "workload.type=fenced-lock"
 EXT4 = "ext4", "disks.filesystem=ext4"
 SINGLE = range(2, 6)
-STALE_READ = Bug("etcd-20418", f"{ETCD}/20418", "missed linearizable", [0], ("3.4.16", version("/opt/etcd-3.4.16")))
-ONLY_DELAYS = "sweep={seeds: 1..1}", "hunt={without: [partition, link, slow, crash, power, disk, clock, hold_thread]}"
 SYSTEMS = [
     System("etcd", ("hunts/etcd",), [
         Bug("etcd-18089", f"{ETCD}/18089", r"left the deletion .* at revision (\d+) out of a watch from revision \1"),
@@ -65,10 +63,8 @@ SYSTEMS = [
         Bug("etcd-16596", f"{ETCD}/16596", "process-runs.*(invalid database|bus error|SIGBUS|too small|panic)"),
         Bug("etcd-17780", f"{ETCD}/17780", "one-event-for-each-revision"),
         Bug("etcd-15247", f"{ETCD}/15247", "read k and got nothing", []),
-        STALE_READ,
+        Bug("etcd-20418", f"{ETCD}/20418", "missed linearizable", [0], ("3.4.16", version("/opt/etcd-3.4.16"))),
     ]),
-    # This one is not blind: it has only the first point, and only the kinds of faults that the bug needs.
-    System("etcd-delays", ("hunts/etcd", *ONLY_DELAYS), [STALE_READ]),
     System("etcd-3.4.3", ("hunts/etcd", version("/opt/etcd-3.4.3")), [
         Bug("etcd-14370", f"{ETCD}/14370", "missed linearizable|no-element-is-lost", SINGLE, DEBIAN),
         Bug("etcd-11651", f"{ETCD}/11651", "missed linearizable", [], DEBIAN),
@@ -228,7 +224,7 @@ def print_hunts(pool, systems):
 
 def print_scenarios(pool, systems):
     is_wrong = False
-    for row in pool.map(scenario_row, {bug.name: bug for system in systems for bug in system.bugs}.values()):
+    for row in pool.map(scenario_row, [bug for system in systems for bug in system.bugs]):
         print(row, flush=True)
         is_wrong |= row.endswith("WRONG")
     sys.exit(is_wrong)
