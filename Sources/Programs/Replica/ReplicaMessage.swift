@@ -4,7 +4,8 @@ import FaultlineReplication
 
 /// A message between two replicas.
 public struct ReplicaMessage: WireMessage, Hashable {
-  package let content: SyncMessage<SharedObjects>
+  /// Out of line, because the host moves a message many times.
+  private let boxed: Boxed<SyncMessage<SharedObjects>>
   private let bytes: [UInt8]
 
   package init(_ content: SyncMessage<SharedObjects>, compressed: Bool = false) {
@@ -12,8 +13,10 @@ public struct ReplicaMessage: WireMessage, Hashable {
   }
 
   private init(_ content: SyncMessage<SharedObjects>, bytes: [UInt8]) {
-    (self.content, self.bytes) = (content, bytes)
+    (boxed, self.bytes) = (Boxed(content), bytes)
   }
+
+  package var content: SyncMessage<SharedObjects> { boxed.value }
 
   public static let kinds: [StaticString] = ["Delta", "State", "Acknowledgement", "DigestRequest", "Digest"]
 
@@ -58,9 +61,12 @@ public struct ReplicaMessage: WireMessage, Hashable {
 
 /// A change, or the whole state, as it is stored on disk.
 public struct ReplicaRecord: StoredRecord, Hashable {
-  package let content: Versioned<SharedObjects>
+  /// Out of line, because each effect has room for a record.
+  private let boxed: Boxed<Versioned<SharedObjects>>
 
-  package init(_ content: Versioned<SharedObjects>) { self.content = content }
+  package init(_ content: Versioned<SharedObjects>) { boxed = Boxed(content) }
+
+  package var content: Versioned<SharedObjects> { boxed.value }
 
   public var storedSize: Int { content.wireSize }
 

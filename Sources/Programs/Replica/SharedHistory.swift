@@ -85,10 +85,11 @@ struct SharedHistory: Sendable {
   }
 
   /// The changes in `known` that have an entry and are not replaced, and those of them that are not forgotten either.
-  func left(in known: VersionVector) -> (all: [Int], remembered: [Int]) {
+  func left(in known: VersionVector) -> (all: [Int], remembered: [Int]) { left(among: indices(in: known)) }
+
+  private func left(among indices: [Int]) -> (all: [Int], remembered: [Int]) {
     var isReplaced = [Bool](repeating: false, count: changes.count)
     var isForgotten = isReplaced
-    let indices = indices(in: known)
     for index in indices {
       let isCollection = changes[index].operation == nil
       for other in changes[index].replaced {
@@ -101,9 +102,10 @@ struct SharedHistory: Sendable {
 
   /// The values for a set of known changes, and what they would be if no tombstone had been forgotten; nil if none was.
   func values(knowing known: VersionVector) -> (values: SharedValues, uncollected: SharedValues?) {
-    let (all, remembered) = left(in: known)
+    let indices = indices(in: known)
+    let (all, remembered) = left(among: indices)
     var values = values(of: remembered)
-    for index in indices(in: known) {
+    for index in indices {
       if case .increment(let amount) = changes[index].operation { values.counter += amount }
       if case .adjust(let amount) = changes[index].operation { values.balance += amount }
     }

@@ -51,19 +51,20 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
     if entries.isEmpty, other.entries.isEmpty { return false }
     var joined = ContiguousArray<Entry>()
     joined.reserveCapacity(entries.count + other.entries.count)
-    var (mine, theirs) = (0, 0)
-    while mine < entries.count || theirs < other.entries.count {
-      let left = mine < entries.count ? entries[mine] : nil
-      let right = theirs < other.entries.count ? other.entries[theirs] : nil
-      let key = left.map { mine in right.map { min(mine.key, $0.key) } ?? mine.key } ?? right!.key
-      let isMine = left?.key == key
-      let isTheirs = right?.key == key
-      if let value = combine(key, isMine ? left!.value : nil, isTheirs ? right!.value : nil) {
-        joined.append(Entry(key: key, value: value))
-      }
-      if isMine { mine += 1 }
-      if isTheirs { theirs += 1 }
+    func keep(_ key: Key, _ mine: Value?, _ theirs: Value?) {
+      if let value = combine(key, mine, theirs) { joined.append(Entry(key: key, value: value)) }
     }
+    var rest = 0
+    for entry in entries {
+      while rest < other.count, other.entries[rest].key < entry.key {
+        keep(other.entries[rest].key, nil, other.entries[rest].value)
+        rest += 1
+      }
+      let isShared = other.holds(entry.key, at: rest)
+      keep(entry.key, entry.value, isShared ? other.entries[rest].value : nil)
+      if isShared { rest += 1 }
+    }
+    for place in rest..<other.count { keep(other.entries[place].key, nil, other.entries[place].value) }
     // An unchanged map keeps its storage, so that comparing it with an earlier copy takes constant time.
     guard entries != joined else { return false }
     entries = joined
