@@ -26,10 +26,17 @@ public struct WireWriter: Sendable {
   public init() { storage = [] }
 
   /// - Parameter capacity: the expected number of bytes.
-  public init(capacity: Int) { storage = [UInt8](repeating: 0, count: capacity) }
+  public init(capacity: Int) { storage = .zeros(capacity) }
 
   /// The bytes written so far.
   public var bytes: [UInt8] { count == storage.count ? storage : Array(storage[..<count]) }
+
+  /// Makes room for exactly this many further bytes, so that a large content is not copied as it grows.
+  package mutating func reserve(_ length: Int) {
+    var room = [UInt8].zeros(count + length)
+    room.replaceSubrange(..<count, with: storage[..<count])
+    storage = room
+  }
 
   public mutating func write(_ byte: UInt8) {
     let place = take(1)
@@ -127,5 +134,14 @@ public struct WireReader: Sendable {
 
   public mutating func end() throws(WireError) {
     guard remaining == 0 else { throw WireError(position: position, expected: "the end of the message") }
+  }
+}
+
+extension [UInt8] {
+  /// The same as `init(repeating: 0, count:)`, which looks up the metadata of its buffer's type in each call.
+  package static func zeros(_ count: Int) -> [UInt8] {
+    var zeros: [UInt8] = []
+    zeros.append(contentsOf: repeatElement(0, count: count))
+    return zeros
   }
 }

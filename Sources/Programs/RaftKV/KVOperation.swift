@@ -10,7 +10,19 @@ public struct KVKey: Hashable, Sendable {
   public init(_ bytes: [UInt8]) { self.bytes = bytes }
 
   /// `k0`, `k1`, …
-  public init(number: Int) { bytes = Array("k\(number)".utf8) }
+  ///
+  /// - Precondition: `number >= 0`.
+  public init(number: Int) {
+    // Without a string, since each simulated request makes its key.
+    var bytes = [UInt8].zeros(1 + sequence(first: number) { $0 < 10 ? nil : $0 / 10 }.count { _ in true })
+    bytes[0] = UInt8(ascii: "k")
+    var rest = number
+    for place in bytes.indices.dropFirst().reversed() {
+      bytes[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+      rest /= 10
+    }
+    self.bytes = bytes
+  }
 }
 
 /// A client's operation on the key-value store.

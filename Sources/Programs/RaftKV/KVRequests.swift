@@ -54,7 +54,7 @@ public struct KVRequests: RequestSource {
 
   /// The first eight bytes contain the number.
   private func bytes(_ number: Int64) -> [UInt8] {
-    var bytes = [UInt8](repeating: 0, count: valueSize)
+    var bytes = [UInt8].zeros(valueSize)
     for position in 0..<8 { bytes[position] = UInt8(truncatingIfNeeded: number >> Int64(8 * position)) }
     return bytes
   }
