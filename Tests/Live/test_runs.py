@@ -109,3 +109,10 @@ def test_the_documentation_has_the_keys_and_its_first_example_works(tmp_path):
     assert done.returncode == 0, done.stderr
     for line in lines:
         assert line.startswith("$ ") or re.search(re.sub(r"\d+", r"\\d+", re.escape(line)), done.stdout), done.stdout
+
+
+def test_the_benchmark_of_a_snapshot_has_each_phase(tmp_path):
+    done = command("bench", "--snapshot", "2", "--rounds", "1", "--duration", "100ms", "--data", tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert re.findall(r"^\| 1 \| ([a-z ]+) \|", done.stdout, re.M) == ["no snapshot", "taking the snapshot", "sending it to a new member"]
+    assert not list(tmp_path.iterdir())

@@ -47,19 +47,28 @@ package enum Frame {
   ///   - level: the compression level of zlib, 1 to 9, or 0 for no compression. The content is stored uncompressed if
   ///     compression would not make it smaller.
   package static func wrap(_ content: [UInt8], as name: StaticString, level: Int) -> [UInt8] {
-    precondition(name.utf8CodeUnitCount == 4, "a frame's name has four letters")
     let packed = level > 0 ? compressed(content, level: level) : nil
     let stored = packed ?? content
-    var frame: [UInt8] = []
-    frame.reserveCapacity(headerSize + stored.count)
-    frame += UnsafeBufferPointer(start: name.utf8Start, count: 4)
-    frame += [version, packed == nil ? 0 : 1, 0, 0]
-    frame.append(UInt64(content.count), bytes: 8)
-    frame.append(UInt64(stored.count), bytes: 8)
-    frame.append(UInt64(checksum(stored[...])), bytes: 4)
-    frame.append(UInt64(checksum(frame[...])), bytes: 4)
-    frame += stored
-    return frame
+    return header(for: [stored[...]], as: name, inflatingTo: packed == nil ? nil : content.count) + stored
+  }
+
+  /// The header of a frame whose stored bytes are these parts. It lets a caller wrap a large content without a copy.
+  ///
+  /// - Parameter size: the size of the content; nil if it is not compressed.
+  package static func header(
+    for parts: [ArraySlice<UInt8>], as name: StaticString, inflatingTo size: Int? = nil
+  ) -> [UInt8] {
+    precondition(name.utf8CodeUnitCount == 4, "a frame's name has four letters")
+    let stored = parts.reduce(0) { $0 + $1.count }
+    var header: [UInt8] = []
+    header.reserveCapacity(headerSize)
+    header += UnsafeBufferPointer(start: name.utf8Start, count: 4)
+    header += [version, size == nil ? 0 : 1, 0, 0]
+    header.append(UInt64(size ?? stored), bytes: 8)
+    header.append(UInt64(stored), bytes: 8)
+    header.append(UInt64(parts.reduce(0) { checksum($1, continuing: $0) }), bytes: 4)
+    header.append(UInt64(checksum(header[...])), bytes: 4)
+    return header
   }
 
   /// - Parameter limit: the maximum size of the content in bytes. A frame that claims more is rejected before it is
@@ -89,8 +98,11 @@ package enum Frame {
     frame.count >= headerSize ? frame.word(at: 8, bytes: 8) : nil
   }
 
-  package static func checksum(_ bytes: ArraySlice<UInt8>) -> UInt32 {
-    bytes.withUnsafeBufferPointer { UInt32(truncatingIfNeeded: crc32_z(0, $0.baseAddress, $0.count)) }
+  /// - Parameter earlier: the checksum of the bytes before these.
+  package static func checksum(_ bytes: ArraySlice<UInt8>, continuing earlier: UInt32 = 0) -> UInt32 {
+    // For a null pointer, zlib starts again.
+    guard !bytes.isEmpty else { return earlier }
+    return bytes.withUnsafeBufferPointer { UInt32(crc32_z(uLong(earlier), $0.baseAddress, $0.count)) }
   }
 
   /// nil if the result would not be smaller.

@@ -97,6 +97,8 @@ package protocol EncodableRecord: StoredRecord {
   /// Takes the place of a record that cannot be read. Programs never see its content.
   static var unreadable: Self { get }
   func encode(into writer: inout WireWriter)
+  /// The bytes that `encode` writes, in parts, so that a large content need not be copied.
+  var parts: [[UInt8]] { get }
   static func decode(from reader: inout WireReader) throws(WireError) -> Self
 }
 

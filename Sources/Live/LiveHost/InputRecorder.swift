@@ -40,7 +40,7 @@ package final class InputRecorder: StepRecorder, @unchecked Sendable {
       let blocks = try encoder.takeBlocks()
       room -= blocks.count
       guard room >= 0 else { throw StorageError(file.path, "the recording has reached record_limit") }
-      try file.append(blocks)
+      try file.append(blocks[...])
       digest = encoder.digest
     } catch {
       self.file = nil

@@ -5,7 +5,8 @@ import FaultlineTelemetry
 import Foundation
 import Synchronization
 
-/// Runs a program in real time, by the rules in `Program`. One thread steps it, and another one writes to the disk.
+/// Runs a program in real time, by the rules in `Program`. One thread steps it, and another one writes to the disk. Long work
+/// has a thread of its own.
 ///
 /// The thread takes all inputs that have arrived, then the timers that are due, and only then lets their effects leave. So the
 /// requests of a busy moment share one sync and one message to each peer.
@@ -23,6 +24,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   private enum Task: Sendable {
     case input(Input<P>, TraceContext?)
     case syncFailed(WriteToken, String)
+    case workDone(WorkID, handOver: @Sendable (inout P) -> Void)
     case inspect(@Sendable (P) -> Void)
   }
 
@@ -44,6 +46,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   private let recorder: (any StepRecorder<P>)?
   private let telemetry: LiveTelemetry?
   private let choices: Choices
+  private let takeWork: (inout P) -> BackgroundWork<P>?
 
   // Only the host's thread uses these.
   private var program: P
@@ -59,13 +62,16 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   private var diskFailure: String?
   private var hasExited = false
 
-  /// - Parameter disk: nil for a program that stores nothing.
+  /// - Parameters:
+  ///   - disk: nil for a program that stores nothing.
+  ///   - takeWork: what the program means by the effect `work` of its last step. It may have one piece of work at a time.
   package init(
     _ program: P, seed: UInt64, disk: DataDirectory<P.Record>? = nil, recorder: (any StepRecorder<P>)? = nil,
-    telemetry: LiveTelemetry? = nil
+    telemetry: LiveTelemetry? = nil, takeWork: @escaping (inout P) -> BackgroundWork<P>? = { _ in nil }
   ) {
     (self.program, self.disk, self.recorder, self.telemetry) = (program, disk, recorder, telemetry)
     choices = Choices(seed: seed)
+    self.takeWork = takeWork
   }
 
   /// - Parameter deliver: is called on the host's thread, and must not block.
@@ -138,6 +144,9 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
         switch task {
         case .input(let input, let context): step(input, context)
         case .inspect(let look): look(program)
+        case .workDone(let id, let handOver):
+          handOver(&program)
+          step(.workDone(id), nil)
         case .syncFailed(let token, let reason):
           diskFailure = reason
           for send in exchange(&held, with: []) where send.after != token { self.send(send) }
@@ -205,8 +214,24 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     case .exit(let reason):
       hasExited = true
       outputs.append(.exit(diskFailure ?? "\(reason)"))
-    case .work, .retain, .readResources, .restart, .begin, .output:
+    case .work(let id, _): begin(id)
+    case .retain, .readResources, .restart, .begin, .output:
       preconditionFailure("only simulated hosts have these effects")
+    }
+  }
+
+  /// The record is also written in the background, so that replacing the file does not delay the writes of the log.
+  private func begin(_ id: WorkID) {
+    guard let work = takeWork(&program), let disk else { preconditionFailure("a real host only prepares files") }
+    Thread.detachNewThread { [self] in
+      // With SCHED_IDLE, any other thread that wakes up preempts this one at once. A high nice value does not do that (sched(7)).
+      // New threads inherit it, so this one must not use a dispatch queue.
+      let idle: Int32 = 5
+      var parameters = sched_param()
+      pthread_setschedparam(pthread_self(), idle, &parameters)
+      let (record, file, handOver) = work()
+      if let record { disk.prepare(record, for: file) }
+      add([.workDone(id, handOver: handOver)])
     }
   }
 

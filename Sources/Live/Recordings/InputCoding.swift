@@ -33,7 +33,8 @@ extension WireWriter {
     case .admin(AdminCommand.transferLeadership(let nodes)):
       tag(11, 0)
       write(nodes)
-    case .admin, .workDone, .resources: preconditionFailure("the program has no such input")
+    case .workDone(let work): tag(12, work.rawValue)
+    case .admin, .resources: preconditionFailure("the program has no such input")
     }
   }
 
@@ -77,6 +78,7 @@ extension WireReader {
         try AdminCommand.membership(adding: nodes(), learning: nodes(), removing: nodes(), turning: nodes()))
     case 10: return .admin(AdminCommand.abandon)
     case 11: return .admin(AdminCommand.transferLeadership(to: try nodes()))
+    case 12: return .workDone(WorkID(number))
     default: throw WireError(position: start, expected: "an input")
     }
   }

@@ -20,6 +20,8 @@ package struct KVServer: Sendable {
   /// The store that was restored from a received snapshot, while the snapshot is being saved.
   private var restored: (name: Snapshot.Name, store: KVStore)?
   private var snapshotTrigger = SnapshotTrigger()
+  /// Builds the snapshot that is in progress, from a copy of the store.
+  var snapshotBuild: (@Sendable () -> Snapshot)?
   /// Administrative commands that this leader has received and that have not begun yet, in order.
   private var commands: [AdminCommand] = []
   var waiting = KVWaiting()
@@ -70,7 +72,8 @@ package struct KVServer: Sendable {
       versions.forget(peer.host)
       connectionLost(to: peer.host, &effects)
     case .admin(let command): if let command = command as? AdminCommand { take(command) }
-    case .message(.response, _), .message(.sessionOpened, _), .request, .workDone, .resources, .undelivered: break
+    case .message(.response, _), .message(.sessionOpened, _), .request, .resources, .undelivered: break
+    case .workDone: if let build = snapshotBuild.take() { save(build(), &effects) }
     case .timerFired(let timer): host.timerFired(timer, &raft, at: now, &effects)
     case .writeCompleted(let token):
       raft.writeCompleted(token.rawValue, at: now, &host.actions)
@@ -248,16 +251,26 @@ package struct KVServer: Sendable {
   // MARK: Snapshots
 
   private mutating func takeSnapshot(_ effects: inout Effects<RaftKV>) {
-    guard let settings = settings.snapshots, snapshotTrigger.isDue(applied: applied, settings), raft.maySaveSnapshot
+    guard let settings = settings.snapshots, snapshotTrigger.isDue(applied: applied, settings),
+      raft.maySaveSnapshot, snapshotBuild == nil
     else { return }
-    let snapshot = Snapshot(
-      lastIndex: applied, lastTerm: raft.log.term(at: applied), configuration: raft.configuration(at: applied),
-      content: store.snapshot(level: settings.level))
-    // A snapshot above the size limit could not be read back. A long log is better than that.
-    let size = UInt64(snapshot.content.count) + KVSnapshot.bytesSaved(in: snapshot)
-    guard size <= UInt64(self.settings.rules.limits.snapshotBytes) else { return snapshotTrigger.taken(snapshot) }
+    let (term, configuration) = (raft.log.term(at: applied), raft.configuration(at: applied))
+    let build = { @Sendable [applied, store] in
+      Snapshot(
+        lastIndex: applied, lastTerm: term, configuration: configuration,
+        content: store.snapshot(level: settings.level))
+    }
+    snapshotTrigger.beginBuild()
+    guard settings.buildTime > .zero else { return save(build(), &effects) }
+    snapshotBuild = build
+    effects.append(.work(WorkID(applied), Demand(time: settings.buildTime, memory: 0)))
+  }
+
+  /// Raft declines the snapshot if one from the leader has arrived while it was built.
+  private mutating func save(_ snapshot: Snapshot, _ effects: inout Effects<RaftKV>) {
+    guard KVSnapshot.fits(snapshot, settings.rules.limits) else { return snapshotTrigger.built(snapshot) }
     guard raft.saveSnapshot(snapshot, &host.actions) else { return }
-    snapshotTrigger.taken(snapshot)
+    snapshotTrigger.built(snapshot)
     if trace.isOn { traceSnapshot(snapshot, &effects) }
   }
 

@@ -10,14 +10,26 @@ extension KVStore {
 
   /// - Parameter level: the level of zlib compression, from 1 to 9; 0 for none.
   package func snapshot(level: Int) -> [UInt8] {
-    var writer = WireWriter(capacity: 64 + values.count * 56)
+    guard level == 0 else { return Frame.wrap(content(after: 0), as: Self.name, level: level) }
+    // The header is written into room before the content, which may be too large for a second copy.
+    var frame = content(after: Frame.headerSize)
+    let header = Frame.header(for: [frame[Frame.headerSize...]], as: Self.name)
+    frame.replaceSubrange(..<Frame.headerSize, with: header)
+    return frame
+  }
+
+  /// - Parameter room: the number of zeros before the content.
+  private func content(after room: Int) -> [UInt8] {
+    var writer = WireWriter(capacity: 256)
+    for _ in 0..<room { writer.write(UInt8(0)) }
     writer.write(Self.format)
     writer.write(fingerprint)
     sessions.encode(into: &writer)
     writer.write(UInt64(values.count + others.count))
+    writer.reserve(size + 16 * (values.count + others.count))
     for place in values.placesByHash { Self.write(values[place], &writer) }
     for (_, value) in others.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) { Self.write(value, &writer) }
-    return Frame.wrap(writer.bytes, as: Self.name, level: level)
+    return writer.bytes
   }
 
   /// - Parameters:
@@ -63,6 +75,11 @@ extension KVStore {
 
 /// Properties of a store's snapshot that can be determined without decompressing it.
 package enum KVSnapshot {
+  /// A snapshot above the size limit could not be read back. A long log is better than that.
+  static func fits(_ snapshot: Snapshot, _ limits: Limits) -> Bool {
+    UInt64(snapshot.content.count) + bytesSaved(in: snapshot) <= UInt64(limits.snapshotBytes)
+  }
+
   /// The number of bytes that compression has saved.
   package static func bytesSaved(in snapshot: Snapshot) -> UInt64 {
     let stored = UInt64(max(0, snapshot.content.count - Frame.headerSize))

@@ -1,4 +1,12 @@
+import FaultlineNode
 import FaultlinePrimitives
+import FaultlineRaft
+import FaultlineRaftHosting
+
+/// Work that a real host does on another thread. It may compute a record with which the program will probably replace a file, and
+/// `handOver` gives the result to the program.
+package typealias BackgroundWork<P: Program> =
+  @Sendable () -> (record: P.Record?, file: FileID, handOver: @Sendable (inout P) -> Void)
 
 /// What a real host needs of the program besides its steps.
 extension RaftKV {
@@ -19,6 +27,22 @@ extension RaftKV {
     section.voters = settings.voters
     section.begin.leader = settings.campaignsAtOnce
     return section
+  }
+
+  /// Lets the host build the snapshot for which the last step has asked with the effect `work`. A server that is left to itself
+  /// builds the same snapshot when the work is done, so a replay has the same steps.
+  package mutating func takeWork() -> BackgroundWork<RaftKV>? {
+    guard let build = boxedServer?.value.snapshotBuild, let limits = boxedServer?.value.settings.rules.limits else {
+      return nil
+    }
+    boxedServer?.value.snapshotBuild = {
+      preconditionFailure("the host returns the snapshot before the work is done")
+    }
+    return {
+      let snapshot = build()
+      let record = KVSnapshot.fits(snapshot, limits) ? RaftRecord.snapshot(snapshot) : nil
+      return (record, RaftRecord.snapshotFile, { $0.boxedServer?.value.snapshotBuild = { snapshot } })
+    }
   }
 }
 

@@ -1,3 +1,4 @@
+import FaultlinePrimitives
 import FaultlineRaft
 
 /// When a server of the key-value store takes a snapshot, and how it is compressed. How much of the log is kept, and
@@ -9,6 +10,8 @@ public struct SnapshotSettings: Hashable, Sendable {
   public var bytes: Int
   /// The level of zlib compression, from 1 (fastest) to 9; 0 for none.
   public var level: Int
+  /// The processor time for building a snapshot, during which the server goes on serving. With zero, it is built within one step.
+  public var buildTime = Nanoseconds.zero
 
   /// - Precondition: `entries` and `bytes` at least 1, `level` from 0 to 9.
   public init(entries: Int = 10_000, bytes: Int = 64 << 20, level: Int = 1) {
@@ -31,10 +34,18 @@ struct SnapshotTrigger: Hashable, Sendable {
 
   mutating func applied(_ entry: Entry) { bytes += entry.count }
 
+  /// The server has loaded a snapshot.
   mutating func taken(_ snapshot: Snapshot) {
+    beginBuild()
+    built(snapshot)
+  }
+
+  /// Commands that are applied during a build count for the next snapshot.
+  mutating func beginBuild() { bytes = 0 }
+
+  mutating func built(_ snapshot: Snapshot) {
     last = snapshot.lastIndex
     size = snapshot.content.count
-    bytes = 0
   }
 
   /// Whether a snapshot is due. The commands since the last snapshot must have at least its size, so that a large store

@@ -17,13 +17,28 @@ extension RaftRecord: EncodableRecord {
       writer.write(UInt8(1))
       entry.encode(into: &writer)
     case .snapshot(let snapshot):
-      writer.write(UInt8(2))
-      writer.write(snapshot.lastIndex)
-      writer.write(snapshot.lastTerm)
-      writer.write(UInt8(snapshot.configuration == nil ? 0 : 1))
-      snapshot.configuration?.encode(into: &writer)
+      Self.encode(headOf: snapshot, into: &writer)
       writer.write(snapshot.content)
     }
+  }
+
+  package var parts: [[UInt8]] {
+    var writer = WireWriter()
+    guard case .snapshot(let snapshot) = self else {
+      encode(into: &writer)
+      return [writer.bytes]
+    }
+    Self.encode(headOf: snapshot, into: &writer)
+    writer.write(UInt32(snapshot.content.count))
+    return [writer.bytes, snapshot.content]
+  }
+
+  private static func encode(headOf snapshot: Snapshot, into writer: inout WireWriter) {
+    writer.write(UInt8(2))
+    writer.write(snapshot.lastIndex)
+    writer.write(snapshot.lastTerm)
+    writer.write(UInt8(snapshot.configuration == nil ? 0 : 1))
+    snapshot.configuration?.encode(into: &writer)
   }
 
   package static func decode(from reader: inout WireReader) throws(WireError) -> RaftRecord {

@@ -142,7 +142,14 @@ struct Bench: AsyncParsableCommand {
     help: ArgumentHelp("Measure only the log and the subjects with this text in their name.", valueName: "text"))
   var only: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "Measure instead how a snapshot of this many MiB, from 1 to 2048, delays the puts of one client. It needs 12 times as much memory.",
+      valueName: "size"))
+  var snapshot: Int?
+
   func validate() throws {
+    guard (1...2_048).contains(snapshot ?? 1) else { throw ValidationError("--snapshot is from 1 to 2048") }
     guard rounds >= 1, duration.nanoseconds >= .milliseconds(100) else {
       throw ValidationError("--rounds is at least 1, and --duration 100ms")
     }
@@ -151,6 +158,7 @@ struct Bench: AsyncParsableCommand {
   func run() async throws {
     Interruption.listen()
     let bench = Throughput(in: data, for: duration.nanoseconds) { Interruption.isRequested }
+    if let snapshot { return try await measure(snapshotOf: snapshot, bench) }
     var subjects: [(name: String, measure: () async throws -> Throughput.Measurement?)] = []
     for transport in TransportKind.allCases {
       let title = transport.title + (transport == .http2 ? " with TLS" : "")
@@ -180,6 +188,25 @@ struct Bench: AsyncParsableCommand {
       try Terminal.print(
         "\n`etcdctl check perf --load=xl` (1,000 clients, at most 15,000 puts/s, values of 1 KiB): \(line)\n")
     }
+  }
+
+  private func measure(snapshotOf mebibytes: Int, _ bench: Throughput) async throws {
+    var table = "| round | phase | duration | elections | p50 | p99 | slowest | p99 against no snapshot |\n"
+    table += "|---|---|---|---|---|---|---|---|\n"
+    for round in 1...rounds {
+      Terminal.tell("round \(round): a snapshot of \(mebibytes) MiB\n")
+      let phases = try await bench.largeSnapshot(mebibytes: mebibytes)
+      if Interruption.isRequested { throw Run.Interrupted() }
+      for phase in phases {
+        let times = [50, 99, 100].map { HumanFormat.duration(Int64(phase.latencies.percentile($0))) }
+        let growth = phase.latencies.percentile(99) / phases[0].latencies.percentile(99)
+        let cells =
+          ["\(round)", phase.name, HumanFormat.duration(phase.duration.count), "\(phase.elections)"] + times
+          + [String(format: "%.2f", growth)]
+        table += "| \(cells.joined(separator: " | ")) |\n"
+      }
+    }
+    try Terminal.print(table)
   }
 
   private func cells(_ found: Throughput.Measurement, log: Double) -> String {

@@ -178,4 +178,14 @@ struct VerdictTests {
     let failing = try #require(seed)
     #expect(try verdict(failing, clockError: "50%") == .pass)
   }
+
+  @Test(
+    "Raft stays correct under faults if it builds its snapshots in the background, as live nodes do",
+    arguments: 1...UInt64(6))
+  func backgroundSnapshots(seed: UInt64) throws {
+    let scenario = try Shelf.read("hunt/followers.yaml", ("cluster.raft.snapshots.build_time", "700ms"))
+    let result = try Run(scenario, seed: seed, telemetry: .off).perform()
+    #expect(result.verdict == .pass)
+    #expect(try #require(result.marks.first { $0.name == "snapshot_installed" }).count > 0)
+  }
 }

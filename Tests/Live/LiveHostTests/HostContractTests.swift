@@ -43,6 +43,10 @@ struct HostContractTests {
       case .timerFired(let timer): journal.add("timer \(timer.rawValue)", at: context.monotonic)
       case .writeCompleted(let token): journal.add("synced \(token.rawValue)")
       case .message(let message, _): journal.add(message.summary)
+      case .workDone:
+        journal.add("work done")
+        effects.append(.replace(FileID(0), with: record(5)))
+        effects.append(.sync(WriteToken(9), directory: true))
       default: break
       }
     }
@@ -69,7 +73,11 @@ struct HostContractTests {
     let folder = try Scratch()
     for isFirst in [true, false] {
       let (disk, recovered) = try folder.open()
-      let (real, exit) = (RealHost(programs[0], seed: 1, disk: disk), AsyncStream<Void>.makeStream())
+      let work: BackgroundWork<Scripted> = {
+        for _ in 0..<60_000 where !journal.texts.contains("timer 1") { usleep(1_000) }
+        return (record(5), FileID(0), { _ in })
+      }
+      let (real, exit) = (RealHost(programs[0], seed: 1, disk: disk) { _ in work }, AsyncStream<Void>.makeStream())
       real.start(recovered) { outputs in
         for case .send(let message, _, _) in outputs { journal.add(message.summary) }
         for case .exit in outputs { exit.continuation.finish() }
@@ -111,5 +119,13 @@ struct HostContractTests {
         .discard(FileID(1), before: 2), .replace(FileID(0), with: record(8)), .sync(WriteToken(9), directory: true),
       ]
     #expect(try await run(script, on: host).texts == ["started", "found [8], [3, 6] from 2"])
+  }
+
+  @Test("A program takes other steps while its work is in progress", arguments: Host.allCases)
+  func work(host: Host) async throws {
+    let script: [Effect<RaftKV>] = [
+      .work(WorkID(1), Demand(time: .seconds(1), memory: 0)), .setTimer(TimerID(1), after: .milliseconds(1)),
+    ]
+    #expect(try await run(script, on: host).texts == ["started", "timer 1", "work done", "found [5], [] from 0"])
   }
 }

@@ -165,4 +165,44 @@ struct StorageTests {
     #expect(throws: StorageError.self) { try disk.commit([.replace(FileID(0), record(1))]) }
     #expect(throws: StorageError.self) { try disk.commit([.append(record(1), log)]) }
   }
+
+  @Test("A prepared record replaces a file only when that is committed, and is not written a second time")
+  func prepared() throws {
+    func inode(_ name: String) throws -> Int? {
+      try FileManager.default.attributesOfItem(atPath: folder.file(name).path)[.systemFileNumber] as? Int
+    }
+    let large = record(1, size: 1_000_000)
+    try folder.open().0.prepare(large, for: log)
+    #expect(try read().prefix.isEmpty && !FileManager.default.fileExists(atPath: folder.file("prepared").path))
+    do {
+      let (disk, _) = try folder.open()
+      disk.prepare(large, for: log)
+      let written = try #require(try inode("prepared"))
+      try disk.commit([.replace(log, large)])
+      #expect(try inode("1.record") == written)
+    }
+    #expect(try read().prefix == [large])
+  }
+
+  @Test("A prepared record is not taken for another record, or for another file")
+  func preparedInVain() throws {
+    do {
+      let (disk, _) = try folder.open()
+      disk.prepare(record(1), for: log)
+      try disk.commit([.replace(log, record(2)), .replace(FileID(0), record(1))])
+      #expect(FileManager.default.fileExists(atPath: folder.file("prepared").path))
+    }
+    let found = try folder.open().1
+    #expect(found[log].terms == [2] && found[FileID(0)].terms == [1])
+  }
+
+  @Test("Freeing a replaced record leaves a hard link to it whole")
+  func linked() async throws {
+    let (disk, _) = try folder.open()
+    try disk.commit([.replace(log, record(1, size: 1_000_000))])
+    try FileManager.default.linkItem(at: folder.file("1.record"), to: folder.file("backup"))
+    try disk.commit([.replace(log, record(2))])
+    try await Task.sleep(for: .milliseconds(200))
+    #expect(try Data(contentsOf: folder.file("backup")).count > 1_000_000)
+  }
 }

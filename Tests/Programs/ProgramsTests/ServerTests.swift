@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineRaftHosting
 import FaultlineRaftKVProgram
 import Testing
 
@@ -133,5 +134,63 @@ struct ServerTests {
     #expect(Self.leader().program.status.epoch == 1)
     #expect(Self.follower().program.status.has(RaftKV.bit(of: .follower)))
     #expect(RaftKV(client: NodeID(5), settings: RaftKVSettings(servers: 3)).status.tags == 0)
+  }
+
+  /// A follower that has applied one entry, and has begun to build a snapshot of it.
+  private func building() -> Bench<RaftKV> {
+    var settings = SnapshotSettings(entries: 1)
+    settings.buildTime = .seconds(1)
+    var server = Bench(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3, snapshots: settings)))
+    server.start()
+    let effects = server.hear(Self.append([Self.put(1)], term: 1, behind: (0, 0), commit: 1), from: 1)
+    #expect(
+      effects.contains { if case .work(WorkID(1), let demand) = $0 { demand.time == .seconds(1) } else { false } })
+    #expect(snapshots(in: effects).isEmpty)
+    return server
+  }
+
+  @Test("Commands that are applied during a build count for the next snapshot")
+  func bytesDuringABuild() {
+    var server = building()
+    server.hear(Self.append((2...9).map(Self.put), term: 1, behind: (1, 1), commit: 9), from: 1)
+    server.step(.workDone(WorkID(1)))
+    for write: UInt64 in 1...2 { server.step(.writeCompleted(WriteToken(write))) }
+    let effects = server.hear(Self.append([Self.put(10)], term: 1, behind: (9, 1), commit: 10), from: 1)
+    #expect(effects.contains { if case .work(WorkID(10), _) = $0 { true } else { false } })
+  }
+
+  private static func put(_ value: UInt8) -> Entry {
+    let request = KVRequest(
+      request: RequestID(1), attempt: 1, session: 0, oldestOpen: RequestID(1),
+      operation: .put(KVKey(number: 1), [value]))
+    return Entry(term: 1, command: KVCommand.bytes(of: request))
+  }
+
+  private func snapshots(in effects: [Effect<RaftKV>]) -> [Snapshot] {
+    effects.compactMap { if case .replace(_, .snapshot(let snapshot)) = $0 { snapshot } else { nil } }
+  }
+
+  @Test("A server goes on applying entries while it builds a snapshot, which has the state of its beginning")
+  func backgroundSnapshot() throws {
+    var server = building()
+    let fingerprint = server.program.fingerprint
+    let meanwhile = server.hear(Self.append([Self.put(2)], term: 1, behind: (1, 1), commit: 2), from: 1)
+    #expect(server.program.serverStatus.applied == 2 && server.program.fingerprint != fingerprint)
+    #expect(!meanwhile.contains { if case .work = $0 { true } else { false } })
+    let snapshot = try #require(snapshots(in: server.step(.workDone(WorkID(1)))).first)
+    #expect(snapshot.lastIndex == 1)
+    #expect(try KVStore(snapshot.content, sessions: 1, limit: .max).fingerprint == fingerprint)
+  }
+
+  @Test(
+    "A snapshot from the leader is not replaced by an older one that was being built", arguments: [false, true])
+  func overtakenSnapshot(isDurable: Bool) {
+    var server = building()
+    let later = Snapshot(lastIndex: 9, lastTerm: 1, content: KVStore(sessions: 1).snapshot(level: 0))
+    let message = InstallSnapshot(term: 1, round: 0, name: later.name, offset: 0, piece: later.content)
+    #expect(snapshots(in: server.hear(.raft(.installSnapshot(message)), from: 1)) == [later])
+    if isDurable { for write: UInt64 in 1...2 { server.step(.writeCompleted(WriteToken(write))) } }
+    #expect(server.program.serverStatus.applied == (isDurable ? 9 : 1))
+    #expect(snapshots(in: server.step(.workDone(WorkID(1)))).isEmpty)
   }
 }

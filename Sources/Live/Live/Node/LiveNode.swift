@@ -46,7 +46,10 @@ package final class LiveNode: Sendable {
     let (recovered, names) = (try disk.recover(), config.access.names)
     if disk.tornBytes > 0 { log("torn_write_removed", ["bytes": disk.tornBytes]) }
     let seed = (config.seed ?? .random(in: 0 ... .max)) &+ recovered.restarts
-    let program = RaftKV(server: config.id, of: names.count, config.raft)
+    var raft = config.raft
+    // Any time above zero makes the program leave its snapshots to the host.
+    raft.snapshots?.buildTime = .milliseconds(1)
+    let program = RaftKV(server: config.id, of: names.count, raft)
     recorder = try config.record.map { folder in
       try InputRecorder(
         .init(
@@ -58,7 +61,7 @@ package final class LiveNode: Sendable {
     let telemetry = LiveTelemetry(
       process: config.id.index, names: names, sampler: config.otlp == nil ? nil : config.sampler)
     (self.telemetry, restarts) = (telemetry, recovered.restarts)
-    host = RealHost(program, seed: seed, disk: disk, recorder: recorder, telemetry: telemetry)
+    host = RealHost(program, seed: seed, disk: disk, recorder: recorder, telemetry: telemetry) { $0.takeWork() }
     gate = Gate(limit: config.maxConnections) { telemetry.add(SeriesKey(.refusals, $0)) }
     callers = Callers(telemetry)
     peers = Peers(config, host, credentials)

@@ -73,6 +73,75 @@ package struct Throughput: Sendable {
     return try await load(nodes, .put) { try local.access.connect(to: leader, Credentials(local.access)) }
   }
 
+  /// The puts of one client during a phase of `largeSnapshot`.
+  package struct Phase: Sendable {
+    package let name: String
+    package let duration: Nanoseconds
+    package let elections: UInt64
+    /// In nanoseconds, ascending.
+    package let latencies: [Double]
+  }
+
+  /// Measures the latency of puts while three nodes take a snapshot of a store of this size, while they do nothing else, and while
+  /// the leader sends the snapshot to a new member. The phase without a snapshot is the first one of the result.
+  package func largeSnapshot(mebibytes: Int) async throws -> [Phase] {
+    let local = try LocalCluster.temporary(
+      in: folder, name: "bench", nodes: ["n1", "n2", "n3", "n4"], .grpc, usesTLS: false)
+    defer { local.remove() }
+    let nodes = try local.access.names.map { name in
+      let raft =
+        "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: [n1, n2, n3], "
+        + "snapshots: {size: \(mebibytes)MiB, entries: 1000000000, keep: 0, compression: 0, in_flight: 256KiB}}\n"
+      try local.write(
+        "name: \(name)\ndata: \(name)\n" + ClusterAccess.keys.document(local.access(for: name)) + raft,
+        to: name + ".yaml")
+      return try WatchedProcess([WatchedProcess.program, "node", "--config", "\(local.folder)/\(name).yaml"])
+    }
+    defer { for node in nodes { node.end() } }
+    let client = try LiveClient(local.access, timeout: .seconds(60))
+    try await client.put([0], [])
+    var term = try await client.status(of: "n1").term
+    func hasSnapshot(_ node: String) -> Bool { access("\(local.folder)/\(node)/files/3.record", F_OK) == 0 }
+
+    /// A phase ends when it has been done for a second.
+    func phase(_ name: String, until isDone: () -> Bool) async throws -> Phase {
+      let start = Instant.monotonic
+      var latencies: [Double] = []
+      var end = Instant.never
+      while case let begin = Instant.monotonic, begin < end, !isInterrupted() {
+        try await client.put([0], Self.value)
+        latencies.append(Double((.monotonic - begin).count))
+        try await Task.sleep(for: .milliseconds(2))
+        guard begin - start < .seconds(1_200) else {
+          throw LiveError(.deadlineExceeded, "\(name) has taken 20 minutes")
+        }
+        if latencies.count % 50 == 0 { end = isDone() ? min(end, .monotonic + .seconds(1)) : .never }
+      }
+      let before = exchange(&term, with: try await client.status(of: "n1").term)
+      return Phase(
+        name: name, duration: .monotonic - start, elections: term - before, latencies: latencies.sorted())
+    }
+
+    // Keys and headers count too, so the snapshot is due shortly before the last of these values.
+    let (commands, value) = (mebibytes * 256, [UInt8](repeating: 42, count: 4_096))
+    try await withThrowingDiscardingTaskGroup { group in
+      for first in 0..<Self.clients {
+        group.addTask {
+          for key in stride(from: first, to: commands, by: Self.clients) where !isInterrupted() {
+            try await client.put(withUnsafeBytes(of: key, Array.init), value)
+          }
+        }
+      }
+    }
+    let taking = try await phase("taking the snapshot") {
+      ["n1", "n2", "n3"].allSatisfy(hasSnapshot) && !nodes.contains(where: \.holdsRemovedFiles)
+    }
+    let end = Instant.monotonic + duration
+    let quiet = try await phase("no snapshot") { .monotonic > end }
+    _ = try await client.changeMembership(learn: ["n4"])
+    return [quiet, taking, try await phase("sending it to a new member") { hasSnapshot("n4") }]
+  }
+
   /// Loads etcd with the same client, whose requests have the same field numbers, and then with `etcdctl check perf`.
   ///
   /// - Returns: nil if etcd is not installed.

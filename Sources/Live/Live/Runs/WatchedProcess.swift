@@ -48,6 +48,15 @@ final class WatchedProcess: @unchecked Sendable {
   }
 
   var usage: ProcessUsage? { ProcessUsage(child.identifier) }
+
+  /// Whether the process has a file open that has no name any more.
+  var holdsRemovedFiles: Bool {
+    let folder = "/proc/\(child.identifier)/fd"
+    return ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).contains {
+      (try? FileManager.default.destinationOfSymbolicLink(atPath: "\(folder)/\($0)"))?.hasSuffix(" (deleted)")
+        == true
+    }
+  }
 }
 
 /// What a process uses now. Source: proc_pid_stat(5).

@@ -2,6 +2,7 @@ import FaultlineCompression
 import FaultlineNode
 import FaultlinePrimitives
 import Foundation
+import Synchronization
 
 /// The files of a program on a real disk. A file is either a log that is appended to, or one record that is replaced.
 ///
@@ -9,9 +10,10 @@ import Foundation
 ///     starts         how often it was opened
 ///     files/N-*.wal  the log with the number N
 ///     files/N.record the record with the number N
+///     files/prepared a record that may replace one of these
 ///     files/intact   the numbers of the records; missing if all files were lost and the program has not stored that yet
 ///
-/// One thread at a time may use it.
+/// One thread at a time may use it, and another one may call `prepare` meanwhile.
 package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable {
   package enum Operation: Sendable {
     case append(Record, FileID)
@@ -24,6 +26,8 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
   private let root, files: Folder
   private var logs: [SegmentedLog] = []
   private var intact: [UInt8]?
+  /// The `name` of the record in `files/prepared`, once all of it is durable.
+  private let prepared = Mutex<UInt64?>(nil)
   /// After a failed `fsync` the kernel may report later ones as successful although the data is gone (Rebello et al., "Can
   /// Applications Recover from fsync Failures?", 2020). So the first failure is final.
   private var failure: StorageError?
@@ -57,6 +61,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
       throw StorageError(root["starts"], "the file is missing or damaged; expected the number of earlier starts")
     }
     try store("\(starts + 1)\n", as: "starts")
+    try files.discard("prepared")
     // A killed process may have renamed a file without syncing the folder.
     try files.sync()
     intact = try files.read("intact")
@@ -96,8 +101,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
         case .replace(let file, let record):
           if !records.contains(file.rawValue) { records.append(file.rawValue) }
           precondition(logs[Int(file.rawValue)].end == 0, "a file is either appended to or replaced")
-          try files.replace(
-            "\(file.rawValue).record", with: Frame.wrap(Self.bytes(of: record), as: "FLWR", level: 0))
+          try replace(file, with: record)
         }
       }
       for log in logs { try log.sync() }
@@ -106,6 +110,50 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
       failure = error
       throw error
     }
+  }
+
+  /// Writes a large record ahead of time. Replacing the file with this record then takes no more than a rename.
+  package func prepare(_ record: Record, for file: FileID) {
+    prepared.withLock { $0 = nil }
+    do {
+      try files.create("prepared", withParts: Self.frame(of: record), pauses: true)
+      prepared.withLock { $0 = Self.name(of: record, in: file) }
+    } catch {
+      // `commit` writes the record again, and reports the error if it persists.
+      try? files.discard("prepared")
+    }
+  }
+
+  private func replace(_ file: FileID, with record: Record) throws(StorageError) {
+    let target = "\(file.rawValue).record"
+    try files.freeingLater(target) { () throws(StorageError) in
+      guard try !takePrepared(Self.name(of: record, in: file), as: target) else { return }
+      try files.create(target + ".new", withParts: Self.frame(of: record))
+      try files.rename(target + ".new", to: target)
+    }
+  }
+
+  /// - Returns: false if the record with this name is not prepared.
+  private func takePrepared(_ name: UInt64, as target: String) throws(StorageError) -> Bool {
+    try prepared.withLock { prepared throws(StorageError) in
+      guard prepared == name else { return false }
+      prepared = nil
+      try files.rename("prepared", to: target)
+      return true
+    }
+  }
+
+  private static func name(of record: Record, in file: FileID) -> UInt64 {
+    var digest = Digest()
+    digest.fold(UInt64(file.rawValue))
+    record.fold(into: &digest)
+    return digest.words.low
+  }
+
+  /// The parts of a record's file.
+  private static func frame(of record: Record) -> [[UInt8]] {
+    let parts = record.parts
+    return [Frame.header(for: parts.map { $0[...] }, as: "FLWR")] + parts
   }
 
   private static func bytes(of record: Record) -> [UInt8] {

@@ -1,3 +1,4 @@
+import FaultlinePrimitives
 import Foundation
 
 /// A file of a node cannot be used.
@@ -13,7 +14,10 @@ package struct StorageError: Error, CustomStringConvertible {
 }
 
 /// An open file or folder. Foundation has neither `fdatasync` nor syncs of folders.
-final class File {
+final class File: Sendable {
+  /// A sync of the log waits for other work on the same disk. So large files are written and freed in pieces of this many bytes.
+  static let piece = 256 << 10
+
   let path: String
   private let descriptor: Int32
 
@@ -25,8 +29,8 @@ final class File {
 
   deinit { close(descriptor) }
 
-  func append(_ bytes: [UInt8]) throws(StorageError) {
-    var rest = bytes[...]
+  func append(_ bytes: ArraySlice<UInt8>) throws(StorageError) {
+    var rest = bytes
     while !rest.isEmpty {
       let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
       if count < 0, errno == EINTR { continue }
@@ -43,12 +47,30 @@ final class File {
     try sync()
   }
 
+  /// Frees a file that has no name left, piece by piece. A backup may have given it another name.
+  func free() {
+    var status = stat()
+    guard fstat(descriptor, &status) == 0, status.st_nlink == 0 else { return }
+    for size in stride(from: status.st_size - Self.piece, to: 0, by: -Self.piece) {
+      let start = Instant.monotonic
+      ftruncate(descriptor, size)
+      Self.pause(afterWorkSince: start)
+    }
+  }
+
+  /// Leaves the disk to the log for twice as long as a piece of work has taken.
+  static func pause(afterWorkSince start: Instant) {
+    Thread.sleep(forTimeInterval: 2 * (.monotonic - start).seconds)
+  }
+
   /// Returns false if another process has the lock. The lock ends with the process.
   func lock() -> Bool { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }
 }
 
-/// A folder in which each creation, replacement and removal is durable when it returns.
+/// A folder in which each replacement and removal is durable when it returns.
 package struct Folder: Sendable {
+  private static let freeing = DispatchQueue(label: "freeing")
+
   let path: String
 
   package init(creating path: String) throws(StorageError) {
@@ -86,13 +108,46 @@ package struct Folder: Sendable {
 
   /// After a crash the file has its old or its new content.
   package func replace(_ name: String, with bytes: [UInt8]) throws(StorageError) {
+    try create(name + ".new", withParts: [bytes])
+    try rename(name + ".new", to: name)
+  }
+
+  /// The content is durable when this returns, and the name may not be.
+  ///
+  /// - Parameter pauses: whether to leave the disk to the log after each piece.
+  func create(_ name: String, withParts parts: [[UInt8]], pauses: Bool = false) throws(StorageError) {
     // A file that is there already could have another mode, or be a link.
-    unlink(self[name + ".new"])
-    let file = try File(self[name + ".new"], O_WRONLY | O_CREAT | O_EXCL)
-    try file.append(bytes)
+    try discard(name)
+    let file = try File(self[name], O_WRONLY | O_CREAT | O_EXCL)
+    for var rest in parts.map({ $0[...] }) {
+      while rest.count > File.piece {
+        let start = Instant.monotonic
+        try file.append(rest.prefix(File.piece))
+        try file.sync()
+        if pauses { File.pause(afterWorkSince: start) }
+        rest.removeFirst(File.piece)
+      }
+      try file.append(rest)
+    }
     try file.sync()
-    try StorageError.check(rename(file.path, self[name]), self[name], "replace it")
+  }
+
+  func rename(_ name: String, to target: String) throws(StorageError) {
+    try StorageError.check(Glibc.rename(self[name], self[target]), self[target], "replace it")
     try sync()
+  }
+
+  /// Removes a file, if it exists, that nobody reads even if a crash brings it back.
+  func discard(_ name: String) throws(StorageError) {
+    if unlink(self[name]) != 0, errno != ENOENT { try StorageError.check(-1, self[name], "remove it") }
+  }
+
+  /// Frees the blocks of a file in the background after `remove` has taken its name, since that takes long for a large file.
+  /// The file is truncated for that. So no process may read it any more, also after a crash.
+  func freeingLater(_ name: String, after remove: () throws(StorageError) -> Void) throws(StorageError) {
+    let file = try? File(self[name], O_WRONLY | O_NOFOLLOW | O_NONBLOCK)
+    try remove()
+    if let file { Self.freeing.async { file.free() } }
   }
 
   func remove(_ name: String) throws(StorageError) {

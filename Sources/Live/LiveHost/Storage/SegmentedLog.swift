@@ -86,7 +86,7 @@ final class SegmentedLog {
   func sync() throws(StorageError) {
     guard !unwritten.isEmpty, let last = segments.last?.first else { return }
     if tail == nil { tail = try File(folder[fileName(last)]) }
-    try tail?.append(unwritten)
+    try tail?.append(unwritten[...])
     try tail?.sync()
     (unwritten, durable) = ([], end)
   }
@@ -123,7 +123,8 @@ final class SegmentedLog {
 
   private func removeDiscarded() throws(StorageError) {
     while segments.count > 1, segments[1].first <= first {
-      try folder.remove(fileName(segments.removeFirst().first))
+      let file = fileName(segments.removeFirst().first)
+      try folder.freeingLater(file) { () throws(StorageError) in try folder.discard(file) }
     }
   }
 

@@ -145,6 +145,10 @@ extension RaftSettings {
     Key(
       "compression", \.snapshots!.level, .integer(0...9),
       "The compression level of zlib, from 1 (fastest) to 9 (smallest), or 0 for no compression.")
+    Key(
+      "build_time", \.snapshots!.buildTime, .duration,
+      "The processor time for building a snapshot, during which the server goes on serving. Live nodes take the time that they need."
+    ).written { $0.snapshots!.buildTime > .zero }
   }
 
   private var takesSnapshots: Bool {
