@@ -197,6 +197,8 @@ extension Simulation {
     else {
       return false
     }
+    // The program may be storing that it has recovered. A crash would undo that.
+    for case .replace in processes[node].disk.journal.pending { return false }
     return plan.interface.layout.impaired.map { !processes[node].status.has($0) } ?? true
   }
 

@@ -188,4 +188,36 @@ struct VerdictTests {
     #expect(result.verdict == .pass)
     #expect(try #require(result.marks.first { $0.name == "snapshot_installed" }).count > 0)
   }
+
+  @Test("The budget of disk faults counts a node as damaged until its repair is durable")
+  func repairInProgress() throws {
+    // The second damage comes while n4 stores that it has recovered, and the crash undoes that write.
+    let result = try Self.run(
+      """
+      faultline: 1
+      name: repair
+      seed: 62566333
+      duration: 7600ms
+      heal_at: 7600ms
+      cluster: {nodes: 4, raft: {snapshots: {entries: 30, keep: 5, piece: 256B, in_flight: 1KiB}}}
+      network: {latency: 185us}
+      disks: {sync: 1925us..7700us}
+      workload:
+        clients: 6
+        rate: 40/s
+        mix: {put: 100%}
+        keys: 1
+        start: 500ms
+        only: [44, 45, 55, 56, 58, 59, 60, 61, 62, 64, 65, 66, 73, 74, 75, 76, 77, 78, 82, 83, 87, 89, 90, 92, 93, 94]
+      faults:
+        - {at: 2115ms, for: 1ms, crash: [n1, n2, n3]}
+        - {at: 2755ms, damage: {nodes: n4, records: 1}, choices_of: {fault: 7, number: 0}}
+        - {at: 2755ms, for: 1ms, crash: [n1, n2, n4]}
+        - {at: 2951ms, damage: {nodes: n3, records: 1}, choices_of: {fault: 9, number: 0}}
+        - {at: 2951ms, for: 1ms, crash: [n1, n3, n4]}
+      expect: [{converges: {within: 3s}}]
+      """)
+    // The second disk is spared.
+    #expect(result.verdict == .inconclusive)
+  }
 }
