@@ -122,6 +122,8 @@ def test_a_new_member_gets_a_snapshot_and_takes_over_at_a_shutdown(make, transpo
     values = [os.urandom(50_000) for _ in range(6)]
     for number, value in enumerate(values):
         cluster.call("Put", key=b"%d" % number, value=value)
+    # Snapshots are built with the processor time that is left.
+    eventually(lambda: all((cluster.folder / f"n{node}/files/3.record").exists() for node in (1, 2)), within=300)
     assert refusal(cluster.call, "ChangeMembership", timeout=1, add=["n3"]) == "deadline_exceeded"
     assert cluster.call("ChangeMembership", abandon=True).learners == ["n3"]
     leader, other = cluster.leader(), cluster.followers()[0]
