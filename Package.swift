@@ -70,18 +70,22 @@ func optimization(of path: String) -> [String] {
   return flags
 }
 
-func target(_ path: String, _ folders: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [])
-  -> Target
-{
+/// - Parameter embeds: small files that travel inside the program. Each 100 KB cost the optimizer 20 s, so larger ones
+///   are in a module in C.
+func target(
+  _ path: String, _ folders: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [],
+  exclude: [String] = []
+) -> Target {
   .target(
-    name: name(of: path), dependencies: own(folders) + products, path: "Sources/\(path)",
+    name: name(of: path), dependencies: own(folders) + products, path: "Sources/\(path)", exclude: exclude,
     resources: embeds.map { .embedInCode($0) },
     swiftSettings: settings + [.unsafeFlags(optimization(of: path), .when(configuration: .release))])
 }
 
-func program(_ folder: String, _ folders: String, embeds: [String] = []) -> Target {
+func program(_ folder: String, _ folders: String, exclude: [String] = []) -> Target {
   target(
-    "Programs/\(folder)", "Primitives Telemetry Node Language World Outcomes Scenarios \(folders)", embeds: embeds)
+    "Programs/\(folder)", "Primitives Telemetry Node Language World Outcomes Scenarios \(folders)", exclude: exclude
+  )
 }
 
 func executable(_ folder: String, _ folders: String, exclude: [String] = []) -> Target {
@@ -154,12 +158,8 @@ let programs: [Target] = [
   program("Replica", "CRDT Replication"),
   program("Mesh", "Raft CRDT Membership Routing ControlLoop Policies RaftHosting"),
   program("Identity", "RPC Raft RaftHosting ControlLoop Identity Certificates"),
-  // The ready clients travel inside the program.
-  program(
-    "Machine", "Compression Sockets Storage Processes",
-    embeds: ["faultline", "etcd", "http", "mongodb", "nats", "redis", "sql", "zookeeper"].map {
-      "Clients/\($0)_client.py"
-    }),
+  .target(name: module("CClients"), path: "Sources/Programs/CClients"),
+  program("Machine", "Compression Sockets Storage Processes CClients", exclude: ["Clients"]),
 ]
 
 let experiments: [Target] = [
@@ -171,11 +171,8 @@ let experiments: [Target] = [
   target("Experiments/Experiments", "Kernel Histories ScenarioLanguage Compression"),
   target("Experiments/Search", "Experiments CMalloc"),
   target("Experiments/Reports", "Primitives Telemetry Node System World Histories Outcomes"),
-  // What runs in a page travels inside the program.
-  target(
-    "Experiments/Pages", "Reports",
-    embeds: ["run", "axis", "timeline", "spacetime", "look", "order", "topology", "page"].map { "Page/\($0).js" }
-      + ["Page/page.css"]),
+  .target(name: module("CPage"), path: "Sources/Experiments/CPage"),
+  target("Experiments/Pages", "Reports CPage", exclude: ["Page"]),
   target("Experiments/Results", "SQL Reports Pages"),
   target("Experiments/Observability", "Experiments Reports Results"),
 ]

@@ -1,8 +1,10 @@
+import CFaultlinePage
+
 /// The common frame of all pages. Each page is a single, self-contained file.
 package enum PageFrame {
   /// The style sheet, for drawings outside a page.
   package static var style: String { styleSheet.text }
-  private static let styleSheet = Markup(resource: PackageResources.page_css)
+  private static let styleSheet = Markup(resource: faultline_page_style)
 
   /// - Parameter words: what the page is about, for the line above its verdict.
   package static func page(

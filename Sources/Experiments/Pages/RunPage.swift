@@ -1,3 +1,4 @@
+import CFaultlinePage
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
@@ -225,12 +226,5 @@ package struct RunPage {
     <span>n and p go from message to message.</span></div>
     """
 
-  private static let script = Markup(
-    resource: Array(
-      [
-        PackageResources.run_js, PackageResources.axis_js, PackageResources.timeline_js,
-        PackageResources.spacetime_js, PackageResources.look_js, PackageResources.order_js,
-        PackageResources.topology_js,
-        PackageResources.page_js,
-      ].joined(separator: [UInt8(ascii: "\n")])))
+  private static let script = Markup(resource: faultline_page_script)
 }

@@ -76,7 +76,9 @@ struct HouseTests {
   @Test("Only the tools and live clusters import a program")
   func leaves() {
     for (module, imports) in Self.imports where !["Tools", "Live"].contains(Self.floor(of: module)) {
-      #expect(!imports.contains { Self.floor(of: $0) == "Programs" }, "\(module)")
+      let programs = imports.filter { Self.floor(of: $0) == "Programs" }
+      // That module is no program. It has the files of the ready clients.
+      #expect(Array(programs) == (module == "Programs/Machine" ? ["Programs/CClients"] : []), "\(module)")
     }
   }
 

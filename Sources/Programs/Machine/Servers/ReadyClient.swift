@@ -1,3 +1,4 @@
+import CFaultlineClients
 import FaultlineLanguage
 import FaultlineWorkloads
 
@@ -6,20 +7,20 @@ enum ReadyClient: String, CaseIterable, Sendable {
   case etcd, http, mariadb, mongodb, mysql, nats, postgres, redis, zookeeper
 
   /// The module that they share, and that clients of users can import too.
-  static let library = String(decoding: PackageResources.faultline_client_py, as: UTF8.self)
+  static let library = String(cString: faultline_client_library)
 
   var source: String {
-    let bytes =
+    let text: UnsafePointer<CChar> =
       switch self {
-      case .etcd: PackageResources.etcd_client_py
-      case .http: PackageResources.http_client_py
-      case .mariadb, .mysql, .postgres: PackageResources.sql_client_py
-      case .mongodb: PackageResources.mongodb_client_py
-      case .nats: PackageResources.nats_client_py
-      case .redis: PackageResources.redis_client_py
-      case .zookeeper: PackageResources.zookeeper_client_py
+      case .etcd: faultline_client_etcd
+      case .http: faultline_client_http
+      case .mariadb, .mysql, .postgres: faultline_client_sql
+      case .mongodb: faultline_client_mongodb
+      case .nats: faultline_client_nats
+      case .redis: faultline_client_redis
+      case .zookeeper: faultline_client_zookeeper
       }
-    return String(decoding: bytes, as: UTF8.self)
+    return String(cString: text)
   }
 
   var requirement: String {
