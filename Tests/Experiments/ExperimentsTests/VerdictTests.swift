@@ -220,4 +220,30 @@ struct VerdictTests {
     // The second disk is spared.
     #expect(result.verdict == .inconclusive)
   }
+
+  @Test("Answers that were held, and then arrive together, are not as many round trips without progress")
+  func heldAnswers() throws {
+    let result = try Self.run(
+      """
+      faultline: 1
+      name: held
+      duration: 8100ms
+      heal_at: 8100ms
+      cluster:
+        nodes: 3
+        raft:
+          election_timeout: 300ms..600ms
+          heartbeat: 150ms
+          pre_vote: false
+          leader_stickiness: false
+          replicate: false
+          snapshots: off
+          begin: {term: 1, log: shuffled}
+      faults:
+        - {at: 1s, for: 7s, partition: {from: n3, to: n1}, hold: true}
+        - {at: 3s, for: 1s, power: n2}
+      expect: [safety, {measure: leader_changes, at_least: 1}]
+      """)
+    #expect(result.verdict == .pass)
+  }
 }

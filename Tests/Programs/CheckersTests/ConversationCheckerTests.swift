@@ -77,6 +77,32 @@ struct ConversationCheckerTests {
     #expect(stage.fired == (goesBack ? [] : ["follower-catches-up"]))
   }
 
+  @Test(
+    "A leader that goes back by one entry at a time makes progress, also if a rejection of an earlier search arrives late",
+    arguments: [false, true])
+  func lateRejection(_ goesBack: Bool) {
+    var stage = Self.leading()
+    func hear(_ result: AppendReply.Result, round: UInt64, thenAskAfter previous: LogIndex) {
+      let next = AppendEntries(
+        term: 2, previousIndex: previous, previousTerm: 1, commit: 0, round: round + 1, entries: [])
+      stage.hear(0, .appendReply(AppendReply(term: 2, round: round, incarnation: 1, result: result)), from: 1) {
+        silenced(&$0)
+        Self.saying(.appendEntries(next), to: 1)(&$0)
+      }
+    }
+    func rejected(_ entry: LogIndex) -> AppendReply.Result {
+      .rejected(previous: entry, conflictTerm: 0, conflictIndex: entry)
+    }
+    hear(rejected(4), round: 1, thenAskAfter: 3)
+    hear(.matched(3), round: 2, thenAskAfter: 40)
+    hear(rejected(4), round: 1, thenAskAfter: 40)
+    for step in 0..<LogIndex(30) {
+      let previous = goesBack ? 40 - step : 40
+      hear(rejected(previous), round: 3 + UInt64(step), thenAskAfter: goesBack ? previous - 1 : previous)
+    }
+    #expect(stage.fired.contains("follower-catches-up") == !goesBack)
+  }
+
   @Test("Probing at a higher index after a rejection violates search-descends", arguments: [3, 4])
   func lookingUp(_ previous: LogIndex) {
     var stage = Self.leading()

@@ -23,6 +23,8 @@ struct Correspondence: Sendable {
   private var lowestRejected = LogIndex.max
   private var counted = (round: UInt64(0), commit: LogIndex(0))
   private var idleness = 0
+  /// The latest round that had begun when the follower last made progress.
+  private var roundOfProgress: UInt64 = 0
 
   /// A rejection lets the leader act at once, so few of them show a defect. A follower that only lags may be losing the same
   /// message again and again.
@@ -38,6 +40,7 @@ struct Correspondence: Sendable {
   mutating func noteProgress() {
     idleness = 0
     lowestRejected = .max
+    roundOfProgress = sent.round
   }
 
   /// Returns false if the reply is ignored, because it comes from an earlier incarnation.
@@ -71,6 +74,8 @@ struct Correspondence: Sendable {
         acknowledged = 0
         isInherited = false
       }
+      // A delayed rejection belongs to an earlier search, which may have gone lower than the present one has to.
+      guard reply.round > roundOfProgress else { return }
       if previous < lowestRejected { idleness = 0 }
       lowestRejected = min(lowestRejected, previous)
       countRoundTrip(reply, weight: Self.weightOfRejection)
@@ -88,6 +93,12 @@ struct Correspondence: Sendable {
   mutating func tell(_ request: AppendEntries) {
     sent = (request.round, request.commit)
     tell(upTo: request.previousIndex + LogIndex(request.entries.count))
+  }
+
+  /// A follower that is sent only heartbeats cannot catch up, however many of its answers arrive later.
+  mutating func tell(heartbeatOfRound round: UInt64) {
+    sent.round = round
+    noteProgress()
   }
 
   /// A snapshot may take any number of round trips.
@@ -149,7 +160,7 @@ extension RaftChecker {
     // A leader sends only empty heartbeats to a follower that may not understand the messages that it needs. They are
     // not checked.
     if entries == 0, request.commit == 0, version < .newest {
-      return views[step.process].followers[peer].noteProgress()
+      return views[step.process].followers[peer].tell(heartbeatOfRound: request.round)
     }
     let known = views[step.process].followers[peer]
     views[step.process].followers[peer].tell(request)
