@@ -30,15 +30,12 @@ package struct CrashRule<File: Hashable> {
   /// Of this many renames, the number of the first ones that survive.
   package mutating func survivingRenames(of count: Int) -> Int { (0..<count).first { _ in !draw() } ?? count }
 
-  /// Whether a new file keeps its name. It does not depend on other files.
-  package mutating func keepsNewName() -> Bool { draw() }
-
   // MARK: Changes that no sync covers
 
   /// Whether all further changes of the file are lost.
   package func isClosed(_ file: File) -> Bool { closed.contains(file) }
 
-  /// Whether a truncation, a replacement or the removal of a range survives.
+  /// Whether the name of a new file, a truncation, a replacement or the removal of a range survives.
   ///
   /// - Parameter keepsSectors: whether later writes can go to the sectors that the file had before.
   package mutating func keepsOrderedChange(of file: File, keepsSectors: Bool = false) -> Bool {

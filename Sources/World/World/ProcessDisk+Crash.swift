@@ -27,6 +27,8 @@ extension ProcessDisk {
       if let fault, remains.lost + remains.torn > before { remains.reportedAndLost.append(fault) }
     }
     for file in tails.indices { files.trim(FileID(UInt8(file)), &tails[file]) }
+    // What a process finds after a crash is on the disk, and no later crash can remove it.
+    files.nameFilesWithRecords()
     freeAt = .zero
     return remains
   }
@@ -65,12 +67,9 @@ extension RecordFiles {
     remains.lost += renames.count - surviving
     renames.removeAll()
     for file in durable.indices where isNamed >> UInt8(file) & 1 == 0 && !durable[file].isEmpty {
-      if rule.keepsNewName() {
-        isNamed |= 1 << UInt8(file)
-      } else {
-        remains.lost += durable[file].count
-        truncate(FileID(UInt8(file)), keeping: 0)
-      }
+      guard !rule.keepsOrderedChange(of: FileID(UInt8(file))) else { continue }
+      remains.lost += durable[file].count
+      truncate(FileID(UInt8(file)), keeping: 0)
     }
   }
 

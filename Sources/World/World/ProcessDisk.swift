@@ -141,8 +141,12 @@ import FaultlineStorage
   @inlinable mutating func syncNames() {
     for (file, content) in renames { replace(file, with: content) }
     renames.removeAll(keepingCapacity: true)
-    for file in durable.indices where !durable[file].isEmpty { isNamed |= 1 << UInt8(file) }
+    nameFilesWithRecords()
     if isNamed != 0 { isNew = false }
+  }
+
+  @inlinable mutating func nameFilesWithRecords() {
+    for file in durable.indices where !durable[file].isEmpty { isNamed |= 1 << UInt8(file) }
   }
 
   @usableFromInline mutating func replace(_ file: FileID, with content: FileContent<Record>) {

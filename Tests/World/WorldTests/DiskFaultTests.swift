@@ -150,6 +150,25 @@ struct DiskFaultTests {
     #expect(found == (syncsDirectory ? [["1"]] : [["1"], []]))
   }
 
+  @Test("A new file that loses its name also loses the records that were appended after its last sync")
+  func newFileWithPendingRecords() {
+    let script: Script = [
+      (.zero, .append(1)), (.zero, .sync(1, directory: false)), (.milliseconds(12), .append(2)),
+    ]
+    let found = (1...100).map { Self.words(Self.stage(script, seed: $0, faults: [Self.crash(at: 20)], after: 22)) }
+    #expect(Set(found) == [[], ["1"], ["1", "2"]])
+  }
+
+  @Test("A new file that has survived a crash without any sync survives the next one too")
+  func newFileAndTwoCrashes() {
+    let faults = [Self.crash(at: 20), Self.crash(2, at: 30)]
+    func found(after time: Int64) -> [[String]] {
+      (1...100).map { Self.words(Self.stage([(.zero, .append(1))], seed: $0, faults: faults, after: time)) }
+    }
+    #expect(Set(found(after: 22)) == [[], ["1"]])
+    #expect(found(after: 32) == found(after: 22))
+  }
+
   @Test("A crash can undo a file replacement unless its directory was synced", arguments: [false, true])
   func replaced(_ syncsDirectory: Bool) {
     let script: Script = [
