@@ -291,7 +291,7 @@ package struct Shrinker {
 
 extension Scenario {
   /// The scenario after it was written as text and read again; nil if it is invalid or not the same afterwards.
-  var validated: Scenario? {
+  package var validated: Scenario? {
     guard let read = try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "") else { return nil }
     return read == self ? read : nil
   }

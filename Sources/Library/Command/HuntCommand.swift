@@ -107,6 +107,10 @@ struct HuntCommand: AsyncParsableCommand {
     let points = try variations(of: run.scenario).map { scenario, settings in
       HuntPoint(scenario.changed { $0.seed = run.seed }, settings: settings)
     }
+    guard !points.contains(where: \.lacksWorkload) else {
+      throw CommandError(
+        .badInput, "\(path): a hunt leaves out the measures, and safety alone proves little; expected a workload")
+    }
     let first = points[0]
     let hasActions = points.contains { !$0.plan.actions.isEmpty }
     let names =

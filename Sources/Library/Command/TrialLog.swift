@@ -117,7 +117,7 @@ final class TrialLog {
       try file.write(contentsOf: Self.line(row))
       try file.close()
     } catch {
-      throw CommandError(.inputOutput, "\(path): cannot write the result of a trial")
+      throw CommandError(.inputOutput, "\(path): cannot write the result of a trial: \(error.localizedDescription)")
     }
   }
 }

@@ -38,6 +38,16 @@ struct HuntRunTests {
     return (1...100).map { corpus.order($0).run(budget: 1).scenario }
   }
 
+  @Test(
+    "Each run can be written as a scenario, so that a finding can be shrunk and replayed", arguments: Shelf.paths)
+  func valid(path: String) throws {
+    let point = HuntPoint(try ScenarioReader.read(path: "\(Shelf.root)/scenarios/\(path)"), settings: "")
+    #expect(point.lacksWorkload == (point.calm.validated == nil))
+    guard !point.lacksWorkload else { return }
+    let corpus = Corpus([point], seed: 1, isGuided: false)
+    #expect((1...8).filter { corpus.order($0).run(budget: 1).scenario.validated == nil } == [])
+  }
+
   @Test("Clocks run as fast and as slow as the scenario allows, and no more")
   func drift() throws {
     func speeds(_ runs: [Scenario]) -> Set<Substring> {

@@ -116,6 +116,12 @@ struct HuntTests {
     }
   }
 
+  @Test("Raft without a workload is refused, because no finding would be a valid scenario")
+  func withoutWorkload() throws {
+    let answer = try Tool.run("hunt", "\(Tool.root)/scenarios/papers/wide-area-election.yaml", "--runs", "1")
+    #expect(answer.status == 65 && answer.errors.contains("expected a workload"), "\(answer.text)")
+  }
+
   @Test("Joined keys need one value each")
   func joinedKeys() throws {
     let answer = try Tool.run("validate", Tool.leaderCrash, "--set", "duration+cluster.nodes=[20s]")

@@ -22,6 +22,11 @@ package struct HuntPoint: Sendable {
   /// The same scenario with threads that take turns at random; nil if its program has none.
   private let shuffled: Scenario?
 
+  /// Whether its program does nothing without clients, and only `safety` is left to check. Such a scenario is not valid.
+  package var lacksWorkload: Bool {
+    calm.workload == nil && calm.cluster.program.about.client?.standard != nil && calm.expectations == [.safety]
+  }
+
   var span: Nanoseconds { window.upperBound - window.lowerBound }
   var isReal: Bool { calm.cluster.program.kind.usesRealProcesses }
   var hasDatagrams: Bool { calm.network.base.transport == .datagram }
