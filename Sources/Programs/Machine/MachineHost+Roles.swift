@@ -104,7 +104,8 @@ extension MachineHost {
     let crashes = lines.compactMap(ProcessCrash.init(reportedIn:)) + process.takeCrashes()
     for crash in crashes {
       let isAllowed = crash.isAllowed(by: allowed) || crash.isAbort && hasDiskError
-      let failure = isAllowed ? nil : recentOutput.failure(after: crash, of: process, at: clock)
+      let refused = dispensableCalls.suspect(in: process)
+      let failure = isAllowed ? nil : recentOutput.failure(after: crash, and: refused, at: clock)
       try log("(\(crash.description))", isHighlighted: true)
       if let failure { throw failure }
     }
@@ -127,7 +128,7 @@ extension MachineHost {
     var remarks = end == .exited(0) ? ["A server has to stay in the foreground"] : []
     if let refusal = network.refusal { remarks.append("It had tried to \(refusal)") }
     return recentOutput.failure(
-      after: end, of: process, subject: subject, remarks: remarks,
+      after: end, and: dispensableCalls.suspect(in: process), subject: subject, remarks: remarks,
       isIsolated: image != nil && image?.container == nil, at: clock)
   }
 }

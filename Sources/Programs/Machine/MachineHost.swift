@@ -84,6 +84,7 @@ final class MachineHost: @unchecked Sendable {
   var runAt = Instant.never
   private var timerAt = Instant.never
   var recentOutput = RecentOutput()
+  var dispensableCalls = DispensableCalls()
   var flood = (second: Int64(0), lines: 0)
   var operations: UInt64 = 0
   /// Those of the current step.

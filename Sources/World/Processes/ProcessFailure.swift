@@ -27,7 +27,9 @@ package struct ProcessFailure: Error, Sendable {
 
 /// A system call that is not available on virtual time.
 package struct RefusedCall: Sendable {
-  let name: String
+  package let name: String
+  /// Whether it is refused with any arguments.
+  let isAlwaysRefused: Bool
   /// The number of traced calls that the program has made since.
   let laterCalls: UInt64
   /// The virtual time from the refusal to the program's last traced call.
@@ -35,6 +37,9 @@ package struct RefusedCall: Sendable {
 
   /// A program that can do without the call goes on with its work. One that cannot only reports the error and exits.
   var isRecent: Bool { laterCalls <= 200 && age <= .seconds(1) }
+
+  /// Whether the program has shown that it works without this call.
+  package var isDispensable: Bool { isAlwaysRefused && !isRecent }
 }
 
 /// A defect that a process has shown: it died of a signal that only a defect causes, or its runtime reported one.
@@ -171,14 +176,13 @@ package struct RecentOutput: Sendable {
   ].map { (TextPattern(known: $0), $1, $2) }
 
   /// Describes a crash that the scenario does not allow.
-  package func failure(after crash: ProcessCrash, of process: any HostedProcess, at now: Instant) -> ProcessFailure
-  {
+  package func failure(after crash: ProcessCrash, and refused: RefusedCall?, at now: Instant) -> ProcessFailure {
     guard crash.signal != nil else {
       return ProcessFailure(
         violating: "no-defect-is-reported", "reported “\(crash.description)”; output.log has the report")
     }
     // A program that cannot do without a call aborts. Other signals are defects, whatever came before them.
-    let refused = crash.isAbort ? process.refusedCall : nil
+    let refused = crash.isAbort ? refused : nil
     return failure(
       ["had a process that crashed: \(crash.description)"], refused, hints: [], since: now - Self.mostAgeAtCrash)
   }
@@ -190,12 +194,12 @@ package struct RecentOutput: Sendable {
   ///   - remarks: sentences about what may have caused it.
   ///   - isIsolated: whether the program runs on a machine of its own, to which the hints apply.
   package func failure(
-    after end: ProcessEnd, of process: any HostedProcess, subject: String = "", remarks: [String] = [],
+    after end: ProcessEnd, and refused: RefusedCall?, subject: String = "", remarks: [String] = [],
     isIsolated: Bool, at now: Instant
   ) -> ProcessFailure {
     let sentences = [subject + end.description] + remarks
     if let limit = end.limit { return ProcessFailure(limit: limit, sentences[0]) }
-    return failure(sentences, process.refusedCall, hints: isIsolated ? Self.hints : [], since: now - Self.mostAge)
+    return failure(sentences, refused, hints: isIsolated ? Self.hints : [], since: now - Self.mostAge)
   }
 
   private func failure(

@@ -75,6 +75,20 @@ struct BlameTests {
   }
 
   @Test(
+    "A refused call does not excuse a failed recovery, if the server has done without it before the crash",
+    arguments: [("syscall(425, 1, 0)", Int32(1)), ("socket(AF_INET, SOCK_STREAM, IPPROTO_SCTP)", 2)])
+  func refusalAtEachStart(call: String, status: Int32) throws {
+    // Only some uses of `socket` are refused, and the next one may be needed.
+    let run = try ServerRun(
+      """
+      import ctypes; ctypes.CDLL(None).\(call)
+      if os.path.exists('log'): sys.exit('error: the log is damaged')
+      open('log', 'w'); sleep(2); os.stat('log')
+      """, "faults=[{at: 5s, for: 1s, crash: n1}]")
+    #expect(run.answer.status == status && run.text.contains("the log is damaged"), "\(run.text)")
+  }
+
+  @Test(
     "The verdict quotes the line that says why a server has ended",
     arguments: [
       (

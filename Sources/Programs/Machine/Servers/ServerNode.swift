@@ -105,6 +105,7 @@ final class ServerNode: HostRole {
       host.takeAssertion(in: line)
       read(line, on: host)
     }
+    if phase == .running, name == nil { host.dispensableCalls.observe(process) }
     let hasCrashed = try host.judgeCrashes(of: process, lines, allowed: settings.allowedCrashes)
     guard let end = process.end else { return }
     processes.remove(at: place)
@@ -201,6 +202,7 @@ final class ServerNode: HostRole {
     host.isSetUp = true
     try writeFiles(on: host)
     phase = .running
+    host.dispensableCalls.start(settings)
     // A server that starts again in the same incarnation of its host gets other random numbers.
     let first = host.jobs << 16
     host.jobs += 1
