@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# native.sh postgres|valkey: shows a finding of results/findings.md with strace, and without Faultline. Run it as an ordinary user.
+# native.sh postgres|valkey|mariadb: shows a finding of results/findings.md with strace, and without Faultline. Run it as an ordinary user.
 set -eu
-PATH=/opt/postgresql/bin:/opt/valkey/bin:$PATH
+PATH=/opt/postgresql/bin:/opt/valkey/bin:$PATH:/usr/sbin
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
 cd "$folder"
@@ -32,4 +32,29 @@ show_valkey() {
   wait
 }
 
-"show_${1:?expected postgres or valkey}"
+query() {
+  for _ in {1..300}; do mariadb-admin --no-defaults -S socket ping &>/dev/null && break || sleep 0.1; done
+  mariadb --no-defaults -S socket -N -e "$1"
+}
+
+show_mariadb() {
+  local files=(--no-defaults --datadir="$folder/db" --innodb-log-file-size=4M)
+  local server=(timeout 60 mariadbd "${files[@]}" --socket="$folder/socket" --pid-file="$folder/pid" --skip-networking --skip-grant-tables --log-error="$folder/log")
+  local read='set transaction isolation level serializable; begin; select concat(count(*), " rows") from test.t; commit'
+  mariadb-install-db "${files[@]}" >/dev/null
+  strace -f -o trace -P "$folder/db/ib_logfile0" -e inject=pwrite64:delay_enter=2s "${server[@]}" &
+  query 'create table test.t (k int primary key)'
+  query 'insert into test.t values (42)' &
+  sleep 1
+  local before after
+  before=$(query "$read")
+  kill -KILL "$(<pid)"
+  wait
+  "${server[@]}" &
+  after=$(query "$read")
+  query shutdown
+  wait
+  echo "$before before the crash, and $after after it" | grep '^1 .* 0 '
+}
+
+"show_${1:?expected postgres, valkey or mariadb}"
