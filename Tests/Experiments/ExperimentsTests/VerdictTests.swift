@@ -246,4 +246,27 @@ struct VerdictTests {
       """)
     #expect(result.verdict == .pass)
   }
+
+  @Test("Neither are the held answers to heartbeats that take the place of a snapshot")
+  func heldAnswersBeforeSnapshot() throws {
+    let result = try Self.run(
+      """
+      faultline: 1
+      name: held
+      duration: 23s
+      heal_at: 23s
+      cluster: {nodes: 4, raft: {snapshots: {entries: 10, keep: 0}, voters: [n1, n2, n3]}}
+      workload: {clients: 3, rate: 40/s, mix: {put: 100%}, keys: 1, start: 500ms, only: []}
+      faults:
+        - {at: 2s, membership: {remove: n2}}
+        - {at: 5700ms, membership: {turn: n3}}
+        - {at: 8900ms, membership: {turn: [n1, n4]}}
+        - {at: 21s, for: 200ms, partition: {from: [n1, n2], to: n4}}
+        - {at: 21100ms, membership: {turn: n2}}
+        - {at: 21200ms, for: 800ms, partition: {groups: [[n2, n3], [n4]]}, hold: true}
+      expect: [safety]
+      """)
+    #expect(result.violations.isEmpty)
+    #expect(try #require(result.marks.first { $0.name == "snapshot_installed" }).count > 0)
+  }
 }

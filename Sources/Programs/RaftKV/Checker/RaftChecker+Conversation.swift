@@ -97,7 +97,8 @@ struct Correspondence: Sendable {
 
   /// A follower that is sent only heartbeats cannot catch up, however many of its answers arrive later.
   mutating func tell(heartbeatOfRound round: UInt64) {
-    sent.round = round
+    // One that takes the place of a snapshot has no round.
+    sent.round = max(sent.round, round)
     noteProgress()
   }
 
