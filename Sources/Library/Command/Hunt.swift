@@ -88,6 +88,12 @@ final class Hunt {
   /// How many failures of an earlier version have not been repeated yet.
   var openFailures: Int { log.outdated.count { log.rows[$0.trial] == nil && $0.failed.map(corpus.allows) == true } }
 
+  /// Whether the only cluster of the hunt ends without a fault before it has served, so that all runs would do the same.
+  var isFutile: Bool {
+    corpus.points.count == 1 && calm.violations.first?.invariant.description == "process-runs"
+      && !calm.recording.history.contains { $0.kind == .outcome(.ok) }
+  }
+
   /// The number of events after which a run is given up.
   var budget: UInt64 { max(calm.events * 30, 1_000_000) }
 

@@ -87,6 +87,15 @@ struct HuntFeedbackTests {
     #expect(answer.status == 0 && answer.errors.contains("as with --independent"), "\(answer.text)")
   }
 
+  @Test("A hunt ends at once if the server does not start")
+  func noStart() throws {
+    try Tool.within { folder in
+      let answer = try hunt("file", "--set", "cluster.server.command=/bin/false", "--runs", "50", in: folder)
+      #expect(answer.status == 1 && answer.text.contains(", 0 runs."), "\(answer.text)")
+      #expect(answer.text.contains("(without any fault)"))
+    }
+  }
+
   @Test("A hunt whose faults have no effect does not pass")
   func noEffect() throws {
     let place = try Workspace(
