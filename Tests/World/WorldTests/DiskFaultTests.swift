@@ -161,9 +161,11 @@ struct DiskFaultTests {
 
   @Test("A new file that has survived a crash without any sync survives the next one too")
   func newFileAndTwoCrashes() {
+    // Only the first incarnation lives long enough to append.
+    let script: Script = [(.milliseconds(15), .append(1))]
     let faults = [Self.crash(at: 20), Self.crash(2, at: 30)]
     func found(after time: Int64) -> [[String]] {
-      (1...100).map { Self.words(Self.stage([(.zero, .append(1))], seed: $0, faults: faults, after: time)) }
+      (1...100).map { Self.words(Self.stage(script, seed: $0, faults: faults, after: time)) }
     }
     #expect(Set(found(after: 22)) == [[], ["1"]])
     #expect(found(after: 32) == found(after: 22))
