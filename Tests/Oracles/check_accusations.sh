@@ -7,25 +7,29 @@ root=$(dirname "$0")/../..
 servers=$root/scenarios/servers
 sh "$servers/crashes/build.sh"
 
-# hunt NAME PERCENT SCENARIO OPTION...
+# hunt NAME THOUSANDTHS SCENARIO OPTION...
 hunt() {
   local code=0
   mkdir -p "$out/$1"
-  "$program" hunt "${@:3}" --for "$((seconds * $2 * 10))ms" --seed "${SEED-1}" --jobs 1 --shrink 10s --out "$out/$1" >"$out/$1.txt" 2>&1 || code=$?
+  "$program" hunt "${@:3}" --for "$((seconds * $2))ms" --seed "${SEED-1}" --jobs 1 --shrink 10s --out "$out/$1" >"$out/$1.txt" 2>&1 || code=$?
   echo "$1: exit code $code,$(grep -oh '"verdict":"[a-z_]*' "$out/$1"/trials-* | cut -d '"' -f 4 | sort | uniq -c | tr -s ' \n' ' ')"
   [ $code = 0 ] || [ $code = 2 ] || { cat "$out/$1.txt" && status=1; }
 }
 
 variable=cluster.server.environment
-hunt raft 30 "$root/Tests/Mutants/hunt.yaml"
-hunt gossip 5 "$root/scenarios/gossip/spread.yaml"
-hunt crdt 8 "$root/scenarios/crdt/all-types.yaml"
-hunt mesh 7 "$root/scenarios/mesh/crash.yaml"
-hunt sqlite 13 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
+hunt raft 200 "$root/Tests/Mutants/hunt.yaml"
+# Short hunts with many settings have shown more false accusations than long ones with few.
+for path in "$root"/scenarios/{raft,gossip,crdt,mesh,hunt,hunt-mesh,hunt-identity,identity,field,regressions}/*.yaml; do
+  name=${path#"$root"/scenarios/}
+  name=${name%.yaml}
+  # Tombstones that are collected by their age are known to be unsafe in a long partition.
+  [ "$name" = crdt/collection-by-age ] || hunt "${name/\//-}" 2 "$path"
+done
+hunt sqlite 100 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
 for defect in $("$servers/crashes/bin/store" | cut -d ' ' -f 1); do
-  hunt "$defect" 3 "$servers/crashes/general.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
+  hunt "$defect" 25 "$servers/crashes/general.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
 done
 for defect in file recovery line function; do
-  hunt "$defect" 1 "$servers/hunts/windows.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
+  hunt "$defect" 10 "$servers/hunts/windows.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
 done
 exit $status
