@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# native.sh postgres|valkey|mariadb: shows a finding of results/findings.md with strace, and without Faultline. Run it as an ordinary user.
+# native.sh postgres|valkey|mariadb|checkpoint: shows a finding of results/findings.md with strace, and without Faultline. Run it as an ordinary user.
 set -eu
 PATH=/opt/postgresql/bin:/opt/valkey/bin:$PATH:/usr/sbin
 folder=$(mktemp -d)
@@ -57,4 +57,47 @@ show_mariadb() {
   echo "$before before the crash, and $after after it" | grep '^1 .* 0 '
 }
 
-"show_${1:?expected postgres, valkey or mariadb}"
+# Prints each checkpoint in the trace that covers pages which were written after the last sync of their file had begun.
+early_checkpoints() {
+  python3 - <<'END'
+import re
+
+CALL = re.compile(r'(pwrite64|fdatasync)\(\d+<[^>]*/db/([^>]*)>(?:, "([^"]*)"\.*, \d+, (\d+))?')
+PAGE, DOUBLEWRITE, CHECKPOINTS = 16384, range(64, 192), [4096, 8192]
+calls = {}  # By thread: the line in which its call has begun, and the call.
+unsynced = {}  # By file: the line and the LSN of each written page.
+for number, line in enumerate(open("trace", errors="replace")):
+    thread, text = line.split(None, 1)
+    if call := CALL.match(text):
+        calls[thread] = (number, call)
+    if "<unfinished" in text or thread not in calls:
+        continue
+    begin, call = calls.pop(thread)
+    name, file, data, offset = call.groups()
+    if name == "fdatasync":
+        unsynced[file] = [(line, lsn) for line, lsn in unsynced.get(file, []) if line > begin]
+    elif file == "ib_logfile0" and int(offset) in CHECKPOINTS:
+        checkpoint = int(data.replace("\\x", "")[:16], 16)
+        if count := sum(lsn < checkpoint for pages in unsynced.values() for _, lsn in pages):
+            print(f"the checkpoint at LSN {checkpoint} covers {count} pages that are not synced")
+    elif file.endswith(".ibd") or file == "ibdata1" and int(offset) // PAGE not in DOUBLEWRITE:
+        unsynced.setdefault(file, []).append((begin, int(data.replace("\\x", "")[32:48], 16)))
+END
+}
+
+show_checkpoint() {
+  local files=(--no-defaults --datadir="$folder/db" --innodb-log-file-size=4M --innodb-buffer-pool-size=16M)
+  mariadb-install-db "${files[@]}" >/dev/null
+  strace -f --seccomp-bpf -y -x -s 24 -o trace -e trace=pwrite64,fdatasync -e inject=fdatasync:delay_exit=5ms timeout 120 \
+    mariadbd "${files[@]}" --innodb-use-native-aio=0 --socket="$folder/socket" --skip-networking --skip-grant-tables --log-error="$folder/log" &
+  query 'create table test.t (k int auto_increment primary key, v varchar(3000))'
+  for _ in 1 2 3 4; do
+    yes 'insert into test.t (v) select repeat("x", 2000) from test.seq_1_to_5;' | timeout 60 mariadb --no-defaults -S socket &
+  done
+  sleep 61
+  query shutdown
+  wait
+  early_checkpoints | grep .
+}
+
+"show_${1:?expected postgres, valkey, mariadb or checkpoint}"
