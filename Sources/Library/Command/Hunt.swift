@@ -88,10 +88,10 @@ final class Hunt {
   /// How many failures of an earlier version have not been repeated yet.
   var openFailures: Int { log.outdated.count { log.rows[$0.trial] == nil && $0.failed.map(corpus.allows) == true } }
 
-  /// Whether the only cluster of the hunt ends without a fault before it has served, so that all runs would do the same.
+  /// Whether a process of the hunt's only cluster has ended without a fault, and before the time of the faults.
   var isFutile: Bool {
-    corpus.points.count == 1 && calm.violations.first?.invariant.description == "process-runs"
-      && !calm.recording.history.contains { $0.kind == .outcome(.ok) }
+    guard corpus.points.count == 1, let first = calm.violations.first else { return false }
+    return first.invariant.description == "process-runs" && first.at < .zero + corpus.points[0].window.lowerBound
   }
 
   /// The number of events after which a run is given up.

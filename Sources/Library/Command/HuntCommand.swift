@@ -198,7 +198,7 @@ struct HuntCommand: AsyncParsableCommand {
   private func search(_ hunt: Hunt) async throws {
     struct Ended: Error {}
     guard !hunt.isFutile else {
-      return Terminal.tell("A process ends without any fault, and before any operation, so there is no search.\n")
+      return Terminal.tell("A process ends before the time of the faults, so there is no search.\n")
     }
     let limit = time?.time ?? (runs == nil ? .seconds(600) : nil)
     let start = ContinuousClock.now

@@ -49,7 +49,7 @@ struct HuntReport {
       Terminal.tell("With --runs 0, the command only shrinks what was found.\n")
       return .inconclusive
     }
-    let doubts = doubts(verdicts)
+    let doubts = hunt.isFutile ? [] : doubts(verdicts)
     for doubt in doubts { try Terminal.print("\n? \(doubt)\n") }
     if cases.isEmpty {
       if doubts.isEmpty { try Terminal.print("\nNothing was found.\n") }
@@ -68,6 +68,7 @@ struct HuntReport {
   // MARK: Coverage
 
   private var coverage: String {
+    guard !hunt.isFutile else { return "" }
     var seen = Set(hunt.calmBehaviors)
     let news = rows.map { _, row in (row.lesson?.behaviors ?? []).count { seen.insert($0).inserted } }
     let late = news.suffix(rows.count / 2).reduce(0, +)

@@ -28,18 +28,13 @@ package struct ProcessFailure: Error, Sendable {
 /// A system call that is not available on virtual time.
 package struct RefusedCall: Sendable {
   package let name: String
-  /// Whether it is refused with any arguments.
-  let isAlwaysRefused: Bool
   /// The number of traced calls that the program has made since.
   let laterCalls: UInt64
   /// The virtual time from the refusal to the program's last traced call.
   let age: Nanoseconds
 
   /// A program that can do without the call goes on with its work. One that cannot only reports the error and exits.
-  var isRecent: Bool { laterCalls <= 200 && age <= .seconds(1) }
-
-  /// Whether the program has shown that it works without this call.
-  package var isDispensable: Bool { isAlwaysRefused && !isRecent }
+  package var isRecent: Bool { laterCalls <= 200 && age <= .seconds(1) }
 }
 
 /// A defect that a process has shown: it died of a signal that only a defect causes, or its runtime reported one.
@@ -126,6 +121,7 @@ package struct RecentOutput: Sendable {
     known:
       #"^panic: |^fatal error: |^Caused by: |^Exception in thread |^[\w.$]*(?:Error|Exception)\b|panicked at |crashed by signal"#
       + #"|\([A-Z][\w:]*(?:Error|Exception|Errno::\w+)\)$|\bFATAL\b|\bPANIC\b|"level":"(?:fatal|panic)"|Assertion .* failed"#
+      + "|Failing assertion"
   )
   private static let likelyReason = TextPattern(
     known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#)

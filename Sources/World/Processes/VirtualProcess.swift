@@ -70,8 +70,8 @@ package final class VirtualProcess: HostedProcess {
     let status = vt_status_of(program)
     guard status.refused_call != 0 else { return nil }
     return RefusedCall(
-      name: Self.name(status.refused_call), isAlwaysRefused: status.is_always_refused,
-      laterCalls: status.calls_since_refusal, age: Nanoseconds(status.time_since_refusal))
+      name: Self.name(status.refused_call), laterCalls: status.calls_since_refusal,
+      age: Nanoseconds(status.time_since_refusal))
   }
 
   package func takeCrashes() -> [ProcessCrash] {

@@ -76,9 +76,9 @@ struct BlameTests {
 
   @Test(
     "A refused call does not excuse a failed recovery, if the server has done without it before the crash",
-    arguments: [("syscall(425, 1, 0)", Int32(1)), ("socket(AF_INET, SOCK_STREAM, IPPROTO_SCTP)", 2)])
+    arguments: [("syscall(425, 1, 0)", Int32(1)), ("unshare(0x10000000)", 2)])
   func refusalAtEachStart(call: String, status: Int32) throws {
-    // Only some uses of `socket` are refused, and the next one may be needed.
+    // `unshare` has several uses, and the next one may be needed.
     let run = try ServerRun(
       """
       import ctypes; ctypes.CDLL(None).\(call)
@@ -86,6 +86,18 @@ struct BlameTests {
       open('log', 'w'); sleep(2); os.stat('log')
       """, "faults=[{at: 5s, for: 1s, crash: n1}]")
     #expect(run.answer.status == status && run.text.contains("the log is damaged"), "\(run.text)")
+  }
+
+  @Test("A call that the server has done without still excuses another process of its node")
+  func refusalOfHelper() throws {
+    let run = try ServerRun(
+      """
+      import ctypes
+      if len(sys.argv) == 1: ctypes.CDLL(None).syscall(425, 1, 0); sleep(2); open('log', 'w')
+      elif os.path.exists('log'): sys.exit(ctypes.CDLL(None).syscall(425, 1, 0))
+      """, "cluster.server.processes={helper: \(ServerRun.python) -Su /scenario/node.py helper}",
+      "faults=[{at: 5s, for: 1s, crash: n1}]")
+    #expect(run.answer.status == 2 && run.text.contains("(the system call io_uring_setup)"), "\(run.text)")
   }
 
   @Test(

@@ -92,7 +92,7 @@ struct HuntFeedbackTests {
     try Tool.within { folder in
       let answer = try hunt("file", "--set", "cluster.server.command=/bin/false", "--runs", "50", in: folder)
       #expect(answer.status == 1 && answer.text.contains(", 0 runs."), "\(answer.text)")
-      #expect(answer.text.contains("(without any fault)"))
+      #expect(answer.text.contains("(without any fault)") && !answer.text.contains("More time"))
     }
   }
 

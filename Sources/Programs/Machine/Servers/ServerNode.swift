@@ -105,7 +105,7 @@ final class ServerNode: HostRole {
       host.takeAssertion(in: line)
       read(line, on: host)
     }
-    if phase == .running, name == nil { host.dispensableCalls.observe(process) }
+    if phase == .running, name == nil { host.dispensableCalls.observe(server: process) }
     let hasCrashed = try host.judgeCrashes(of: process, lines, allowed: settings.allowedCrashes)
     guard let end = process.end else { return }
     processes.remove(at: place)

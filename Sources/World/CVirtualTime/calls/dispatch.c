@@ -150,7 +150,6 @@ bool begin_call(thread *self) {
 int64_t refuse(thread *self, int error, const char *what) {
   vt_program *program = self->process->program;
   program->status.refused_call = (int)self->call.number;
-  program->status.is_always_refused = false;
   program->status.calls_since_refusal = 0;
   program->refused_at = self->machine->monotonic;
   note_approximation(self, "%s fails with %s.", what, strerrorname_np(error));
@@ -164,12 +163,8 @@ static int64_t reject(thread *self, const call_entry *entry) {
   } else {
     snprintf(what, sizeof what, "The unknown system call %ld", self->call.number);
   }
-  if (entry->kind == DECLINED) {
-    note_approximation(self, "%s fails with %s.", what, strerrorname_np(entry->error));
-  } else {
-    refuse(self, entry->error, what);
-    self->process->program->status.is_always_refused = true;
-  }
+  if (entry->kind != DECLINED) return refuse(self, entry->error, what);
+  note_approximation(self, "%s fails with %s.", what, strerrorname_np(entry->error));
   return -entry->error;
 }
 

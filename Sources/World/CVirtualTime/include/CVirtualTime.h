@@ -361,8 +361,6 @@ typedef struct {
   int number;
   /// The last system call that the host has refused although Linux has it; 0 if there is none.
   int refused_call;
-  /// Whether that call is refused with any arguments.
-  bool is_always_refused;
   /// The number of traced system calls that the program has made since.
   uint64_t calls_since_refusal;
   /// The virtual time from the refusal to the last of these calls, in nanoseconds.
