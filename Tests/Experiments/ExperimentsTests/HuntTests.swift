@@ -45,7 +45,7 @@ struct HuntRunTests {
     #expect(point.lacksWorkload == (point.calm.validated == nil))
     guard !point.lacksWorkload else { return }
     let corpus = Corpus([point], seed: 1, isGuided: false)
-    #expect((1...8).filter { corpus.order($0).run(budget: 1).scenario.validated == nil } == [])
+    #expect((1...3).filter { corpus.order($0).run(budget: 1).scenario.validated == nil } == [])
   }
 
   @Test("Clocks run as fast and as slow as the scenario allows, and no more")

@@ -100,4 +100,5 @@ show_checkpoint() {
   early_checkpoints | grep .
 }
 
-"show_${1:?expected postgres, valkey, mariadb or checkpoint}"
+declare -F "show_${1-}" >/dev/null || { echo "found '${1-}'; expected postgres, valkey, mariadb or checkpoint" >&2; exit 64; }
+"show_$1"
