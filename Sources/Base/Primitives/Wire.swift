@@ -140,6 +140,8 @@ public struct WireReader: Sendable {
 extension [UInt8] {
   /// The same as `init(repeating: 0, count:)`, which looks up the metadata of its buffer's type in each call.
   package static func zeros(_ count: Int) -> [UInt8] {
+    // In a debug build, appending takes about 0.3 s for each MiB.
+    guard count <= 256 else { return [UInt8](repeating: 0, count: count) }
     var zeros: [UInt8] = []
     zeros.append(contentsOf: repeatElement(0, count: count))
     return zeros
