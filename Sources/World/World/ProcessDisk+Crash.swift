@@ -18,8 +18,9 @@ extension ProcessDisk {
   mutating func crash(keeping kept: Int, survives: @escaping (UInt64) -> Bool) -> CrashOutcome {
     var remains = CrashOutcome()
     var rule = CrashRule<FileID>(sectorSize: DiskProfile.sector, survives: survives)
-    files.settleNames(&rule, &remains)
+    // The kept operations come first, because they need the names of their files.
     if kept > 0 { journal.flush(kept, to: &files) }
+    files.settleNames(&rule, &remains)
     var tails = Array(repeating: RecordFiles<Record>.Tail(), count: files.durable.count)
     for (operation, fault) in journal.crash() {
       let before = remains.lost + remains.torn

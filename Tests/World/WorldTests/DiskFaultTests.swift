@@ -232,6 +232,19 @@ struct DiskFaultTests {
     #expect(Self.counts(stage.record(1), .recordsSpared, .disksSpared) == [others == 3 ? 0 : 1, 0])
   }
 
+  @Test("If the disk budget keeps the records of a lost sync, it keeps their new file with its earlier records")
+  func sparedRecordsOfNewFile() {
+    let script: Script = [
+      (.zero, .append(1)), (.zero, .sync(1, directory: false)), (.milliseconds(21), .append(2)),
+      (.milliseconds(21), .sync(2)),
+    ]
+    let lies = PlannedFault.once(
+      1, at: .milliseconds(20), for: .milliseconds(5), .disk(hosts(0), DiskChange(lost: .one)))
+    let disk = Self.disk(DiskChange(unsynced: .lost))
+    let stage = Self.stage(script, disk: disk, faults: [lies, Self.crash(2, at: 40)], after: 42)
+    #expect(Self.words(stage) == ["1", "2"])
+  }
+
   static func counts(_ record: FaultRecord, _ effects: FaultRecord.Effect...) -> [UInt64] {
     effects.map { record.effects[$0.rawValue] }
   }
