@@ -116,3 +116,9 @@ def test_the_benchmark_of_a_snapshot_has_each_phase(tmp_path):
     assert done.returncode == 0, done.stderr
     assert re.findall(r"^\| 1 \| ([a-z ]+) \|", done.stdout, re.M) == ["no snapshot", "taking the snapshot", "sending it to a new member"]
     assert not list(tmp_path.iterdir())
+
+
+def test_the_benchmark_says_why_a_node_has_failed(tmp_path):
+    done = command("--fsize=100000", LIVE, "bench", "--snapshot", "2", "--data", tmp_path, program="prlimit")
+    assert re.search(r"^error: n\d has failed; its last line is: .*File too large", done.stderr, re.M), done.stderr
+    assert done.returncode != 0 and not list(tmp_path.iterdir())

@@ -7,6 +7,7 @@ import FaultlineLiveProtocol
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
+import Synchronization
 
 /// Measures puts on three nodes with `fsync`, beside the bare write-ahead log and etcd on the same disk.
 package struct Throughput: Sendable {
@@ -62,15 +63,41 @@ package struct Throughput: Sendable {
     let local = try LocalCluster.temporary(
       in: folder, name: "bench", nodes: ["n1", "n2", "n3"], transport, usesTLS: false)
     defer { local.remove() }
-    let nodes = try local.access.names.map {
-      try WatchedProcess([WatchedProcess.program, "node", "--config", "\(local.folder)/\($0).yaml"])
+    return try await withNodes(of: local) { nodes in
+      let client = try LiveClient(local.access, timeout: .seconds(20))
+      try await client.put([0], [])
+      guard style == .calls else {
+        return try await load(nodes) { _, key in try await client.put(key, Self.value) }
+      }
+      let leader = try local.access.node(named: await client.transferLeadership().leader ?? "")
+      return try await load(nodes, .put) { try local.access.connect(to: leader, Credentials(local.access)) }
+    }
+  }
+
+  /// Starts the nodes for the time of `measure`.
+  ///
+  /// - Throws: also as soon as a node fails. A put cannot be canceled, so `measure` then goes on until its timeout.
+  private func withNodes<Found: Sendable>(
+    of local: LocalCluster, measure: @escaping @Sendable ([WatchedProcess]) async throws -> Found
+  ) async throws -> Found {
+    let (results, result) = AsyncThrowingStream.makeStream(of: Found.self)
+    let nodes = try local.access.names.map { name in
+      let lastLine = Mutex("")
+      return try WatchedProcess([WatchedProcess.program, "node", "--config", "\(local.folder)/\(name).yaml"]) {
+        line in
+        lastLine.withLock { $0 = line }
+      } ended: { status in
+        guard status != 0, !isInterrupted() else { return }
+        let line = lastLine.withLock { $0 }
+        result.finish(throwing: LiveError(.unavailable, "\(name) has failed; its last line is: \(line)"))
+      }
     }
     defer { for node in nodes { node.end() } }
-    let client = try LiveClient(local.access, timeout: .seconds(20))
-    try await client.put([0], [])
-    guard style == .calls else { return try await load(nodes) { _, key in try await client.put(key, Self.value) } }
-    let leader = try local.access.node(named: await client.transferLeadership().leader ?? "")
-    return try await load(nodes, .put) { try local.access.connect(to: leader, Credentials(local.access)) }
+    Task {
+      do { result.yield(try await measure(nodes)) } catch { result.finish(throwing: error) }
+    }
+    for try await found in results { return found }
+    throw CancellationError()
   }
 
   /// The puts of one client during a phase of `largeSnapshot`.
@@ -88,16 +115,20 @@ package struct Throughput: Sendable {
     let local = try LocalCluster.temporary(
       in: folder, name: "bench", nodes: ["n1", "n2", "n3", "n4"], .grpc, usesTLS: false)
     defer { local.remove() }
-    let nodes = try local.access.names.map { name in
-      let raft =
-        "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: [n1, n2, n3], "
-        + "snapshots: {size: \(mebibytes)MiB, entries: 1000000000, keep: 0, compression: 0, in_flight: 256KiB}}\n"
+    let raft =
+      "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: [n1, n2, n3], "
+      + "snapshots: {size: \(mebibytes)MiB, entries: 1000000000, keep: 0, compression: 0, in_flight: 256KiB}}\n"
+    for name in local.access.names {
       try local.write(
         "name: \(name)\ndata: \(name)\n" + ClusterAccess.keys.document(local.access(for: name)) + raft,
         to: name + ".yaml")
-      return try WatchedProcess([WatchedProcess.program, "node", "--config", "\(local.folder)/\(name).yaml"])
     }
-    defer { for node in nodes { node.end() } }
+    return try await withNodes(of: local) { try await phases(ofSnapshot: mebibytes, in: local, $0) }
+  }
+
+  private func phases(ofSnapshot mebibytes: Int, in local: LocalCluster, _ nodes: [WatchedProcess]) async throws
+    -> [Phase]
+  {
     let client = try LiveClient(local.access, timeout: .seconds(60))
     try await client.put([0], [])
     var term = try await client.status(of: "n1").term
