@@ -197,9 +197,11 @@ struct ExpectationEvaluator {
     var slowest = Nanoseconds.zero
     var undecided = 0
     for spread in owed {
-      let from = max(heal, spread.begunAt)
       for node in liveNodes {
         let reached = spread.knownAt[node]
+        // A node can also restart without a fault, as after a failed write, and then has to learn again.
+        let start = clients.recording.lastStarts[node]
+        let from = max(heal, spread.begunAt, reached ?? .never < start ? .zero : start)
         let time = (reached ?? clients.end) - from
         if time > bound {
           if spread.isAcknowledged, spread.knownAt.allSatisfy({ $0 == nil }) {

@@ -47,6 +47,8 @@ import FaultlineTelemetry
   @usableFromInline var digest = Digest()
   @usableFromInline var program: P
   @usableFromInline var restarts: UInt64 = 0
+  /// When its latest incarnation began.
+  @usableFromInline var startedAt = Instant.zero
   /// The index of the program variant that it is started with.
   @usableFromInline var variant = 0
   @usableFromInline var isKeptDown = false

@@ -211,6 +211,8 @@ import FaultlineTelemetry
   package var readyAt = Instant.zero
   /// The nodes that are not there at the end.
   package var absent: [NodeID] = []
+  /// For each process, when its latest incarnation began.
+  package var lastStarts: [Instant] = []
   package var exported = ExportedTelemetry()
   package var traces = Traces()
   package var metrics = SampledMetrics()

@@ -17,6 +17,7 @@ extension Simulation {
   @usableFromInline mutating func beginIncarnation(of index: Int) -> Recovered<P.Record> {
     setState(of: index, to: processes[index].service == nil ? .up : .slow)
     if processes[index].incarnation > 0 { processes[index].restarts += 1 }
+    processes[index].startedAt = now
     let recovered = processes[index].disk.files.recovered(restarts: processes[index].restarts)
     for damagedRecord in processes[index].disk.files.damagedRecords where damagedRecord.kind != .torn {
       faults.credit(.damageFound, fault: damagedRecord.fault)

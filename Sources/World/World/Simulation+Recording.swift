@@ -23,6 +23,7 @@ extension Simulation {
     recording.output = output
     recording.readyAt = readyAt
     recording.absent = absent
+    recording.lastStarts = processes.map(\.startedAt)
     recording.traces = telemetry.traces(endingAt: now)
     recording.metrics = sampledMetrics
     recording.messages = counts

@@ -94,6 +94,17 @@ struct MeasureTests {
     #expect(result.findings.map(\.outcome) == [.inconclusive], "\(result.findings)")
   }
 
+  @Test(
+    "`converges` gives a node that has exited its time again, but no more",
+    arguments: [("3s", Finding.Outcome.held), ("1ms", .violated)])
+  func learnsAgain(bound: String, outcome: Finding.Outcome) throws {
+    let result = try Self.run(
+      workload: "{clients: 2, rate: 10/s, mix: {put: 100%}, start: 1s, stop: 16s}",
+      expect: "[{converges: {within: \(bound)}}]", more: "choices: [{node: n2, number: 100, failure: true}]")
+    #expect(result.recording.incidents.exits == 1 && result.recording.lastStarts[1] > .zero + .seconds(8))
+    #expect(result.findings.map(\.outcome) == [outcome], "\(result.findings)")
+  }
+
   @Test("Clients that ask too rarely neither prove nor refute a bound")
   func pauses() throws {
     let result = try Self.run(
