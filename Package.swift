@@ -257,6 +257,28 @@ let allTests: [Target] = [
   tests("Tools/House", ""),
 ]
 
+/// Adds the indirect dependencies of each target to its direct ones.
+///
+/// SwiftPM compiles a target again only if a direct dependency has changed (swiftlang/swift-package-manager#10502). After an
+/// edit or a `git pull`, some modules would keep the old layout of a type, and the program would corrupt its memory.
+func withIndirectDependencies(_ targets: [Target]) -> [Target] {
+  func names(_ target: Target) -> [String] {
+    target.dependencies.compactMap { if case .targetItem(let name, _) = $0 { name } else { nil } }
+  }
+  let direct = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, names($0)) })
+  for target in targets {
+    var reached = Set(names(target))
+    var waiting = names(target)[...]
+    while let next = waiting.popFirst() {
+      for name in direct[next] ?? [] where reached.insert(name).inserted {
+        target.dependencies.append(.target(name: name))
+        waiting.append(name)
+      }
+    }
+  }
+  return targets
+}
+
 let package = Package(
   name: "faultline",
   products: [
@@ -287,7 +309,9 @@ let package = Package(
     .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
   ],
-  targets: [base, protocols, workloads, world, programs, experiments, liveClusters, library, tools, allTests]
-    .flatMap { $0 },
+  targets: withIndirectDependencies(
+    [base, protocols, workloads, world, programs, experiments, liveClusters, library, tools, allTests].flatMap {
+      $0
+    }),
   swiftLanguageModes: [.v6]
 )

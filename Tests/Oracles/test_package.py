@@ -1,0 +1,17 @@
+"""The package, as SwiftPM reads it."""
+
+import json
+import pathlib
+import subprocess
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def test_a_target_is_compiled_again_if_an_indirect_dependency_changes(tmp_path):
+    text = subprocess.check_output(["swift", "package", "--package-path", ROOT, "--scratch-path", tmp_path, "dump-package"])
+    needs = {
+        target["name"]: {each["target"][0] for each in target["dependencies"] if "target" in each}
+        for target in json.loads(text)["targets"]
+    }
+    assert "FaultlineWorld" in needs["FaultlineCommand"]
+    assert [(name, other) for name in needs for other in needs[name] if not needs[other] <= needs[name]] == []
