@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# native.sh postgres|valkey|mariadb|checkpoint: shows a finding of results/findings.md with strace, and without Faultline. Run it as an ordinary user.
+# native.sh postgres|valkey|mariadb|checkpoint|bind: shows a finding of results/findings.md with strace, and without Faultline. Run it as an ordinary user.
 set -eu
 PATH=/opt/postgresql/bin:/opt/valkey/bin:$PATH:/usr/sbin
 folder=$(mktemp -d)
@@ -100,5 +100,21 @@ show_checkpoint() {
   early_checkpoints | grep .
 }
 
-declare -F "show_${1-}" >/dev/null || { echo "found '${1-}'; expected postgres, valkey, mariadb or checkpoint" >&2; exit 64; }
+show_bind() {
+  local port=$((20000 + $$ % 10000))
+  local server=(timeout 5 named -g -4 -c "$folder/named.conf")
+  cat >named.conf <<END
+options { directory "$folder"; listen-on port $port { 127.0.0.1; }; pid-file none; session-keyfile none; recursion no; dnssec-validation no; };
+controls { };
+zone "test" { type primary; file "test.zone"; allow-update { any; }; };
+END
+  printf '@ 60 SOA localhost. root. 1 60 60 60 60\n@ 60 NS localhost.\n' >test.zone
+  strace -f -o trace -P "$folder/test.zone.jnl" -e inject=write:signal=KILL "${server[@]}" 2>log &
+  for _ in {1..40}; do grep -q 'running$' log && break || sleep 0.1; done
+  printf 'server 127.0.0.1 %s\nzone test\nadd key.test 60 txt 1\nsend\n' $port | nsupdate -v || true
+  wait
+  "${server[@]}" 2>&1 | grep -A 1 'journal open failed'
+}
+
+declare -F "show_${1-}" >/dev/null || { echo "found '${1-}'; expected postgres, valkey, mariadb, checkpoint or bind" >&2; exit 64; }
 "show_$1"
