@@ -43,7 +43,7 @@ ROWS = {
     "build": ("build", f"the first release build, times as fast as {OLD}", "at least", 2),
     "tests": ("build", f"`./faultline test` after that, times as fast as {OLD}", "at least", 2),
     "shared client": ("live", "a live cluster with a shared client, in % of the bare log", "at least", 35),
-    "bare cluster": ("live", "its upper bound, the system calls alone", "at least", 35),
+    "bare cluster": ("live", "its upper bound, the system calls alone", None, None),
     "elections": ("live", "elections while a live cluster takes and sends a snapshot of 1 GiB", "at most", 0),
     "p99": ("live", "the p99 latency meanwhile, times that without a snapshot", "at most", 2),
 }
@@ -128,13 +128,19 @@ def live(out):
     }
 
 
+def verdict(values, relation, bound):
+    if not values:
+        return "not measured"
+    is_met = min(values) >= bound if relation == "at least" else max(values) <= bound
+    return "met" if is_met else "**missed**"
+
+
 def print_table(figures):
     print("| work | measurements | target |\n|---|---|---|")
     for row, (_, description, relation, bound) in ROWS.items():
         values = sorted(figures.get(row, []))
-        held = sum(value >= bound if relation == "at least" else value <= bound for value in values)
-        verdict = "not measured" if not values else "met" if held == len(values) else "**missed**"
-        print(f"| {description} | {', '.join(f'{value:.3g}' for value in values)} | {relation} {bound}: {verdict} |")
+        target = f"{relation} {bound}: {verdict(values, relation, bound)}" if relation else "none"
+        print(f"| {description} | {', '.join(f'{value:.3g}' for value in values)} | {target} |")
 
 
 def main():
