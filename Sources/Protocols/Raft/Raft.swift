@@ -78,7 +78,7 @@ public struct Raft: Hashable, Sendable {
   ///   - state, snapshot, entries: what was recovered from disk. The entries follow the snapshot, or overlap with it
   ///     and agree with it.
   ///   - first: the index of the first entry, or of the next one if there are none.
-  ///   - lacksCopy: whether only one of the two copies of the state was readable.
+  ///   - lacksCopy: whether only one of the two copies on the disk has `state`.
   ///   - hasLeftoverRecords: whether there are more records on disk after the entries.
   ///   - lost: what recovery found missing that the server may have acknowledged; `state` may record a greater loss.
   ///   - incarnations: how often the server has started before, with this disk or another.

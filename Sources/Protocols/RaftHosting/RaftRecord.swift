@@ -53,7 +53,9 @@ extension RaftRecord {
 /// The content of a server's disk, as far as it is readable.
 package struct RecoveredRaft: Sendable {
   package var state = HardState()
-  /// Whether only one copy of the hard state is readable.
+  /// What remains of `state` if a readable copy is damaged. It is older if a crash came between the writes of the two.
+  package var certainState = HardState()
+  /// Whether only one copy has `state`, because the other one is older or cannot be read.
   package var lacksCopy: Bool
   package var snapshot: Snapshot?
   /// The index of the first entry, or of the next one if there are none.
@@ -88,8 +90,9 @@ package struct RecoveredRaft: Sendable {
       copies += 1
       // One copy may be older than the last write. In that case this write was not durable.
       if found.isNewer(than: state) { state = found }
+      if copies == 1 || certainState.isNewer(than: found) { certainState = found }
     }
-    lacksCopy = copies == 1
+    lacksCopy = copies == 1 || certainState != state
     let forgotState =
       copies == 0 && disk[RaftRecord.hardStateFile].count + disk[RaftRecord.hardStateCopyFile].count > 0
     lost = disk.isNewDisk || forgotState ? .vote : log.hasLost || forgotSnapshot ? .entries : .nothing

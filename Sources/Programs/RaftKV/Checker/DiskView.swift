@@ -100,9 +100,10 @@ struct DiskView: Sendable {
     pending.removeAll()
   }
 
-  mutating func recover(_ content: Content) {
+  /// - Parameter state: the newer copy of the state, which is durable only once the server has written both.
+  mutating func recover(_ content: Content, written state: HardState) {
     durable = content
-    written = content.state
+    written = state
     writtenSnapshot = content.snapshot
   }
 }

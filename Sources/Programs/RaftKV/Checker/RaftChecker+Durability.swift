@@ -183,7 +183,7 @@ extension RaftChecker {
         """)
     }
     views[step.process].disk.recover(
-      DiskView.Content(state: state, count: found.count, snapshot: end))
+      DiskView.Content(state: disk.certainState, count: found.count, snapshot: end), written: state)
     goesOn(from: state, program, step)
   }
 
