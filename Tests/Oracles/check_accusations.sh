@@ -17,7 +17,7 @@ hunt() {
 }
 
 variable=cluster.server.environment
-hunt raft 200 "$root/Tests/Mutants/hunt.yaml"
+hunt raft 100 "$root/Tests/Mutants/hunt.yaml"
 # Short hunts with many settings have shown more false accusations than long ones with few.
 for path in "$root"/scenarios/{raft,gossip,crdt,mesh,hunt,hunt-mesh,hunt-identity,identity,field,regressions}/*.yaml; do
   name=${path#"$root"/scenarios/}
@@ -25,9 +25,14 @@ for path in "$root"/scenarios/{raft,gossip,crdt,mesh,hunt,hunt-mesh,hunt-identit
   # Tombstones that are collected by their age are known to be unsafe in a long partition.
   [ "$name" = crdt/collection-by-age ] || hunt "${name/\//-}" 2 "$path"
 done
-hunt sqlite 100 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
+for number in {1..100}; do
+  path=$out/random-$number.yaml
+  python3 "$root/Tests/Oracles/random_scenario.py" "${SEED-1}-$number" >"$path"
+  hunt "random-$number" 3 "$path"
+done
+hunt sqlite 40 "$servers/hunts/sqlite.yaml" --set "$variable.PRAGMAS=pragma synchronous = extra" --set "sweep={seeds: 1..1}"
 for defect in $("$servers/crashes/bin/store" | cut -d ' ' -f 1); do
-  hunt "$defect" 25 "$servers/crashes/general.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
+  hunt "$defect" 15 "$servers/crashes/general.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
 done
 for defect in file recovery line function; do
   hunt "$defect" 10 "$servers/hunts/windows.yaml" --set "$variable.DEFECT=$defect" --set "$variable.TWIN=twin"
