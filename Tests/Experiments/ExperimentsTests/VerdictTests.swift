@@ -221,6 +221,32 @@ struct VerdictTests {
     #expect(result.verdict == .inconclusive)
   }
 
+  @Test("A server writes both copies of a vote again if a crash came between them, before it repeats the vote")
+  func voteInOneCopy() throws {
+    // No answer reaches n1, which therefore asks in 200 terms. Each request arrives twice.
+    let result = try Self.run(
+      """
+      faultline: 1
+      name: copies
+      duration: 32s
+      cluster:
+        nodes: 2
+        raft:
+          pre_vote: false
+          leader_stickiness: false
+          heartbeat: 40ms
+          election_timeout: 100ms..200ms
+          begin: {leader: n1}
+      network: {transport: datagram, latency: 1ms..40ms, duplication: 100%}
+      disks: {sync: 15ms}
+      faults:
+        - {at: 0s, for: 29s, partition: {from: n2, to: n1}}
+        - {every: 10ms..20ms, between: [1ms, 29s], one_of: [{crash: n2, for: 1ms}]}
+      expect: [safety, {measure: elections, at_least: 100}]
+      """)
+    #expect(result.verdict == .pass, "\(result.violations)")
+  }
+
   @Test("Answers that were held, and then arrive together, are not as many round trips without progress")
   func heldAnswers() throws {
     let result = try Self.run(
