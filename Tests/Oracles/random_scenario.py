@@ -98,7 +98,7 @@ def mesh():
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("seed", help="any letters, digits and hyphens; the same ones give the same scenario")
+    parser.add_argument("seed", help="lowercase letters, digits and hyphens; the same ones give the same scenario")
     seed = parser.parse_args().seed
     random.seed(seed)
     scenario = {"faultline": 1, "name": f"random-{seed}"} | choice([raft, raft, raft, raft, gossip, crdt, mesh])()
