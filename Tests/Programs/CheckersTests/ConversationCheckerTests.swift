@@ -78,9 +78,9 @@ struct ConversationCheckerTests {
   }
 
   @Test(
-    "A leader that goes back by one entry at a time makes progress, also if a rejection of an earlier search arrives late",
-    arguments: [false, true])
-  func lateRejection(_ goesBack: Bool) {
+    "A leader that goes back by one entry at a time makes progress, also if a lower rejection arrives late",
+    arguments: [false, true], [1, 3] as [UInt64])
+  func lateRejection(_ goesBack: Bool, ofRound lateRound: UInt64) {
     var stage = Self.leading()
     func hear(_ result: AppendReply.Result, round: UInt64, thenAskAfter previous: LogIndex) {
       let next = AppendEntries(
@@ -95,12 +95,28 @@ struct ConversationCheckerTests {
     }
     hear(rejected(4), round: 1, thenAskAfter: 3)
     hear(.matched(3), round: 2, thenAskAfter: 40)
-    hear(rejected(4), round: 1, thenAskAfter: 40)
+    hear(rejected(4), round: lateRound, thenAskAfter: 40)
     for step in 0..<LogIndex(30) {
       let previous = goesBack ? 40 - step : 40
       hear(rejected(previous), round: 3 + UInt64(step), thenAskAfter: goesBack ? previous - 1 : previous)
     }
     #expect(stage.fired.contains("follower-catches-up") == !goesBack)
+  }
+
+  @Test("A leader that goes back to the same entry again and again violates follower-catches-up")
+  func searchInCircles() {
+    var stage = Self.leading()
+    for round in 1...UInt64(30) {
+      let (previous, retry): (LogIndex, LogIndex) = round.isMultiple(of: 2) ? (5, 4) : (4, 5)
+      let result = AppendReply.Result.rejected(previous: previous, conflictTerm: 0, conflictIndex: previous)
+      let next = AppendEntries(
+        term: 2, previousIndex: retry, previousTerm: 1, commit: 0, round: round + 1, entries: [])
+      stage.hear(0, .appendReply(AppendReply(term: 2, round: round, incarnation: 1, result: result)), from: 1) {
+        silenced(&$0)
+        Self.saying(.appendEntries(next), to: 1)(&$0)
+      }
+    }
+    #expect(stage.fired.contains("follower-catches-up"))
   }
 
   @Test("Probing at a higher index after a rejection violates search-descends", arguments: [3, 4])

@@ -18,13 +18,16 @@ struct Correspondence: Sendable {
   private var isInherited = false
   /// The latest round and the commit index that the follower was sent.
   private var sent = (round: UInt64(0), commit: LogIndex(0))
-  /// Since the follower has last made progress: the lowest entry that it has rejected, what it had been sent when its last
+  /// The prevLogIndex of the last message to the follower.
+  private var lastPrevious: LogIndex = 0
+  /// The lowest prevLogIndex to which the leader has gone back since it last heard of a match. It is taken from requests,
+  /// because the network may reorder the rejections.
+  private var lowestRetry = LogIndex.max
+  /// Since the follower has last made progress: whether it has rejected a request, what it had been sent when its last
   /// reply was counted, and the weight of the round trips so far.
-  private var lowestRejected = LogIndex.max
+  private var hasRejected = false
   private var counted = (round: UInt64(0), commit: LogIndex(0))
   private var idleness = 0
-  /// The latest round that had begun when the follower last made progress.
-  private var roundOfProgress: UInt64 = 0
 
   /// A rejection lets the leader act at once, so few of them show a defect. A follower that only lags may be losing the same
   /// message again and again.
@@ -39,8 +42,8 @@ struct Correspondence: Sendable {
   /// Called when the follower has made progress, or when its progress cannot be seen in replies to AppendEntries.
   mutating func noteProgress() {
     idleness = 0
-    lowestRejected = .max
-    roundOfProgress = sent.round
+    hasRejected = false
+    lowestRetry = .max
   }
 
   /// Returns false if the reply is ignored, because it comes from an earlier incarnation.
@@ -64,7 +67,8 @@ struct Correspondence: Sendable {
     guard hear(ofLife: reply.incarnation, reply.lost) else { return }
     switch reply.result {
     case .matched(let index):
-      if index > acknowledged || lowestRejected != .max { noteProgress() }
+      if index > acknowledged || hasRejected { noteProgress() }
+      lowestRetry = .max
       if index >= acknowledged { isInherited = false }
       acknowledged = max(acknowledged, index)
       countRoundTrip(reply, weight: acknowledged < counted.commit ? 1 : 0)
@@ -74,10 +78,7 @@ struct Correspondence: Sendable {
         acknowledged = 0
         isInherited = false
       }
-      // A delayed rejection belongs to an earlier search, which may have gone lower than the present one has to.
-      guard reply.round > roundOfProgress else { return }
-      if previous < lowestRejected { idleness = 0 }
-      lowestRejected = min(lowestRejected, previous)
+      hasRejected = true
       countRoundTrip(reply, weight: Self.weightOfRejection)
     case .stale: break
     }
@@ -91,6 +92,11 @@ struct Correspondence: Sendable {
   }
 
   mutating func tell(_ request: AppendEntries) {
+    if request.previousIndex < min(lastPrevious, lowestRetry) {
+      lowestRetry = request.previousIndex
+      if hasRejected { idleness = 0 }
+    }
+    lastPrevious = request.previousIndex
     sent = (request.round, request.commit)
     tell(upTo: request.previousIndex + LogIndex(request.entries.count))
   }
