@@ -22,7 +22,7 @@ def some(*items):
 
 def network():
     latency = choice(["1ms", "15ms", "100us..5ms", {"lognormal": {"median": "2ms", "p99": "25ms"}}])
-    datagrams = {"transport": "datagram"} | sometimes(loss=["1%"], duplication=["5%"], reordering=["10%"])
+    datagrams = {"transport": "datagram"} | sometimes(loss=["1%"], duplication=["5%"], reordering=["10%"], reorder_delay=["1ms..300ms"])
     slow_streams = {"setup": "5ms", "reconnect": {"initial": "50ms", "max": "400ms"}}
     transport = choice([datagrams, datagrams, slow_streams, {}])
     return {"latency": latency} | transport | sometimes(bandwidth=["10MB/s"], codec=["wire"])
