@@ -49,10 +49,13 @@ extension Shrinker {
     keepProof()
     let made = best.recording.history.filter { $0.kind == .invoke }.map(\.operation).sorted()
     guard !made.isEmpty else { return }
+    let before = best
     if best.scenario.workload?.only != made {
       guard take([best.scenario.with(operations: made)], "operations by number") != nil else { return }
     }
     let left = minimise(made, "operations") { $0.with(operations: $1) }
+    // The time has run out. A list of all operations, which can be thousands, would only make the scenario harder to read.
+    if left == made, !goesOn { best = before }
     // If no operation is needed, the clients may not be needed either.
     if left.isEmpty { _ = take([best.scenario.changed { $0.workload = nil }], "clients") }
   }

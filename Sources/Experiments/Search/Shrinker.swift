@@ -39,7 +39,7 @@ package struct Shrinker {
   package let target: FailureFingerprint
   package let before: Size
   /// The smallest run so far with this failure. Its scenario contains its seed.
-  package private(set) var best: RunResult
+  package internal(set) var best: RunResult
   package private(set) var runs = 1
   /// Whether everything that remains is needed: no single fault, operation or fixed choice can be removed.
   package private(set) var isMinimal = false

@@ -132,6 +132,18 @@ struct ShrinkTests {
     #expect(shrinker.best.fingerprint == shrinker.target)
   }
 
+  @Test("A search that is stopped before it has removed an operation does not list all of them")
+  func endedAmongOperations() throws {
+    var hasListed = false
+    let shrinker = Shrinker(
+      try scenario(Self.text), seed: 3, jobs: 1, goesOn: { !hasListed },
+      tell: { hasListed = hasListed || $0.stage == "operations by number" })
+    var stopped = try #require(shrinker)
+    stopped.shrink()
+    #expect(hasListed)
+    #expect(stopped.scenario.workload?.only == nil)
+  }
+
   @Test("A run that passes cannot be shrunk")
   func passing() throws {
     #expect(Shrinker(try Shelf.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, goesOn: { true }) == nil)
