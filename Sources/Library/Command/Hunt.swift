@@ -21,7 +21,8 @@ final class Hunt {
       // The last one says why a run has ended early, and the others only that it has.
       let doubts = result.findings.filter { $0.outcome == .inconclusive }
       let doubt = result.stop == .reached ? doubts.first : doubts.last
-      let reason = doubt.map { "\($0.name): \($0.detail)" } ?? "the run did not end, or no operation succeeded"
+      let otherwise = result.stop == .reached ? "no operation succeeded" : "the run did not end"
+      let reason = doubt.map { "\($0.name): \($0.detail)" } ?? otherwise
       sentence = verdict == .pass ? "" : verdict == .inconclusive ? reason : result.sentence
       let own = result.fingerprint ?? FailureFingerprint(promise: "", role: "", detail: String(reason.prefix(40)))
       // The same message at another point may have another cause.
@@ -88,11 +89,7 @@ final class Hunt {
   /// How many failures of an earlier version have not been repeated yet.
   var openFailures: Int { log.outdated.count { log.rows[$0.trial] == nil && $0.failed.map(corpus.allows) == true } }
 
-  /// Whether a process of the hunt's only cluster has ended without a fault, and before the time of the faults.
-  var isFutile: Bool {
-    guard corpus.points.count == 1, let first = calm.violations.first else { return false }
-    return first.invariant.description == "process-runs" && first.at < .zero + corpus.points[0].window.lowerBound
-  }
+  var isFutile: Bool { corpus.isFutile(after: calm) }
 
   /// The number of events after which a run is given up.
   var budget: UInt64 { max(calm.events * 30, 1_000_000) }
@@ -149,5 +146,13 @@ final class Hunt {
   private func learn(_ row: TrialLog.Row) {
     guard let lesson = row.lesson else { return }
     corpus.learn(lesson, verdict: row.verdict)
+  }
+}
+
+extension Corpus {
+  /// Whether a process of the hunt's only cluster has ended in the run without faults, and before the time of the faults.
+  func isFutile(after calm: RunResult) -> Bool {
+    guard points.count == 1, let first = calm.violations.first else { return false }
+    return first.invariant.description == "process-runs" && first.at < .zero + points[0].window.lowerBound
   }
 }

@@ -89,10 +89,12 @@ struct HuntCommand: AsyncParsableCommand {
     let options =
       "\(Version.current) \(given.seed) \(independent) \(given.scenario.huntText) \(corpus.points.map(\.settings))"
     let identity = TrialLog.identity(of: calm, at: path, options: options)
-    if let parts = engine.parts { try searchWithSlurm(in: folder, parts: parts, identity: identity) }
+    let isFutile = corpus.isFutile(after: calm)
+    if isFutile { Terminal.tell("A process ends before the time of the faults, so there is no search.\n") }
+    if let parts = engine.parts, !isFutile { try searchWithSlurm(in: folder, parts: parts, identity: identity) }
     let log = try TrialLog(in: folder, shard, identity: identity, isFresh: again)
     let hunt = Hunt(corpus, calm: calm, log: log, shard: shard)
-    if !engine.isSlurm { try await search(hunt) }
+    if !engine.isSlurm, !isFutile { try await search(hunt) }
     if noReport { throw Interruption.isRequested ? ExitCode.interrupted : .success }
     let report = HuntReport(hunt, in: folder, jobs: jobs.count, shrinking: shrink.time)
     let verdict = try report.write(junit: junit)
@@ -197,9 +199,6 @@ struct HuntCommand: AsyncParsableCommand {
 
   private func search(_ hunt: Hunt) async throws {
     struct Ended: Error {}
-    guard !hunt.isFutile else {
-      return Terminal.tell("A process ends before the time of the faults, so there is no search.\n")
-    }
     let limit = time?.time ?? (runs == nil ? .seconds(600) : nil)
     let start = ContinuousClock.now
     let isOver = Atomic(false)

@@ -96,6 +96,14 @@ struct HuntFeedbackTests {
     }
   }
 
+  @Test("A hunt submits no job to Slurm if the server does not start")
+  func noStartWithSlurm() throws {
+    let place = try Workspace("nodes: 1, server: {command: /bin/false}")
+    let answer = try place.faultline("hunt", "run.yaml", "--out", "out", "--engine", "slurm", "--parts", "2")
+    #expect(answer.status == 1 && answer.errors.contains("there is no search"), "\(answer.text)")
+    #expect(!answer.errors.contains("part 1"))
+  }
+
   @Test("A hunt whose faults have no effect does not pass")
   func noEffect() throws {
     let place = try Workspace(
