@@ -22,7 +22,8 @@ def some(*items):
 
 def network():
     latency = choice(["1ms", "15ms", "100us..5ms", {"lognormal": {"median": "2ms", "p99": "25ms"}}])
-    datagrams = {"transport": "datagram"} | sometimes(loss=["1%"], duplication=["5%"], reordering=["10%"], reorder_delay=["1ms..300ms"])
+    datagrams = {"transport": "datagram"}
+    datagrams |= sometimes(loss=["1%"], duplication=["5%"], reordering=["10%"], reorder_delay=["1ms..300ms"])
     slow_streams = {"setup": "5ms", "reconnect": {"initial": "50ms", "max": "400ms"}}
     transport = choice([datagrams, datagrams, slow_streams, {}])
     return {"latency": latency} | transport | sometimes(bandwidth=["10MB/s"], codec=["wire"])
@@ -48,7 +49,9 @@ def raft():
         changes = some({"turn": "random"}, {"turn": "some"}, {"add": "random", "remove": "random"}, {"remove": "leader"}, "abandon")
         actions += [{"membership": change} for change in changes]
     seconds = choice([15, 25, 40])
-    workload = choice([{"rate": "5/s"}, {"rate": "30/s"}, {"think": "200ms"}]) | {
+    # Four entries in each round trip are fewer than the retries of 30 operations a second, so the overload would not end.
+    high_rate = "5/s" if settings.get("in_flight") == 4 else "30/s"
+    workload = choice([{"rate": "5/s"}, {"rate": high_rate}, {"think": "200ms"}]) | {
         "clients": choice([1, 3, 6]),
         "keys": choice([1, 4, 40]),
         "mix": choice([{"put": "45%", "get": "35%", "cas": "20%"}, {"put": "30%", "get": "40%", "delete": "30%"}]),
