@@ -3,6 +3,7 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineWorld
+import Foundation
 import Testing
 
 @Suite("Patterns of faults")
@@ -29,6 +30,28 @@ struct FaultPatternTests {
       ["run", "power"],
     ]
     #expect(kinds == expected)
+  }
+
+  @Test(
+    "The time for a recovery includes a wait that begins during a short fault and outlasts it",
+    arguments: ["disk: {nodes: n1, sync: 3s}", "link: {from: all, to: all, latency: 1ms..3s}"])
+  func longWait(action: String) throws {
+    let text = """
+      faultline: 1
+      name: a
+      duration: 30s
+      cluster: {nodes: 3}
+      workload: {clients: 2, rate: 10/s}
+      expect: [{recovers: {within: 2s}}]
+      """
+    let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
+    let fault = """
+      {"id": 1, "action": "\(action)", "subject": "n1", "at": 9000000000, "begins": 9000000000, "length": 100000000}
+      """
+    let json = #"{"point": 0, "rules": 0, "faults": [\#(fault)]}"#
+    let run = point.scenario(of: try JSONDecoder().decode(Trial.self, from: Data(json.utf8)))
+    let bounds = run.expectations.compactMap { if case .recovers(let bound, _) = $0 { bound } else { nil } }
+    #expect(bounds == [.seconds(5)])
   }
 
   /// The scenarios of the first runs in real servers.

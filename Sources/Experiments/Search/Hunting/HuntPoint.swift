@@ -126,7 +126,8 @@ package struct HuntPoint: Sendable {
       (try? ScenarioReader.fault(text: fault.text, context)).map { (drawn: fault, planned: $0) }
     }
     let delays = Self.delays(of: faults)
-    let aftermath = max(Self.longestStretch(of: trial.faults), delays.map(\.sum).max() ?? .zero)
+    let longestDelay = (delays.map(\.sum) + faults.map(\.planned.longestWait)).max() ?? .zero
+    let aftermath = max(Self.longestStretch(of: trial.faults), longestDelay)
     scenario.expectations = calm.expectations.map { expectation in
       switch expectation {
       case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
@@ -176,6 +177,19 @@ package struct HuntPoint: Sendable {
       let together = delays.filter { $0.times.contains(one.times.lowerBound) }
       return (one.times.upperBound, together.reduce(Nanoseconds.zero) { $0 + $1.added })
     }
+  }
+}
+
+extension PlannedFault {
+  /// The longest time that a sync or a message can take if it begins during this fault. It can exceed the length of the fault.
+  fileprivate var longestWait: Nanoseconds {
+    let waits: [Distribution?] =
+      switch actions.first?.fault {
+      case let disk as DiskFault: [disk.change.write, disk.change.sync]
+      case let link as LinkFault: [link.change.latency, link.change.reorderDelay]
+      default: []
+      }
+    return waits.reduce(.zero) { $0 + ($1?.limit ?? .zero) }
   }
 }
 
