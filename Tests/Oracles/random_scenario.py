@@ -95,6 +95,9 @@ def mesh():
     settings = sometimes(
         topology=["ring", {"random": {"degree": 3}}], hello=["500ms"], period=["500ms"], proxies=[1], local_health=[4],
         suspicion_formula=["memberlist"], targets=["round_robin"])
+    # With the default factor, this formula can leave a node three periods to refute a suspicion, too few on lossy links.
+    if "suspicion_formula" in settings:
+        settings["suspicion"] = 6
     load = choice([{}, {"requests": "20/s"}, {"requests": "20/s", "work": "2ms", "healing": "on"}])
     return converging("mesh", choice([4, 6, 10, 16]), settings | load, 90)
 
