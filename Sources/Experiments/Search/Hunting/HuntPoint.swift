@@ -126,8 +126,7 @@ package struct HuntPoint: Sendable {
       (try? ScenarioReader.fault(text: fault.text, context)).map { (drawn: fault, planned: $0) }
     }
     let delays = Self.delays(of: faults)
-    let longestDelay = (delays.map(\.sum) + faults.map(\.planned.longestWait)).max() ?? .zero
-    let aftermath = max(Self.longestStretch(of: trial.faults), longestDelay)
+    let aftermath = max(Self.longestStretch(of: trial.faults), delays.map(\.sum).max() ?? .zero)
     scenario.expectations = calm.expectations.map { expectation in
       switch expectation {
       case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
@@ -166,12 +165,12 @@ package struct HuntPoint: Sendable {
     return longest
   }
 
-  /// The latencies of faults that act together add up, so that a message can be under way for longer than they last.
+  /// The waits of faults that act together add up, so that a request can be under way for longer than they last.
   private static func delays(of faults: [(drawn: Trial.Fault, planned: PlannedFault)]) -> [(
     ends: Nanoseconds, sum: Nanoseconds
   )] {
-    let delays = faults.compactMap { drawn, planned in
-      (planned.actions.first?.fault as? AddedLatency).map { (times: drawn.begins..<drawn.ends, added: $0.added) }
+    let delays = faults.filter { $0.planned.longestWait > .zero }.map { drawn, planned in
+      (times: drawn.begins..<drawn.ends, added: planned.longestWait)
     }
     return delays.map { one in
       let together = delays.filter { $0.times.contains(one.times.lowerBound) }
@@ -185,6 +184,7 @@ extension PlannedFault {
   fileprivate var longestWait: Nanoseconds {
     let waits: [Distribution?] =
       switch actions.first?.fault {
+      case let latency as AddedLatency: [.constant(latency.added)]
       case let disk as DiskFault: [disk.change.write, disk.change.sync]
       case let link as LinkFault: [link.change.latency, link.change.reorderDelay]
       default: []
@@ -227,7 +227,7 @@ extension Scenario {
 
   /// The first attempt of a read may time out on a connection that a fault has broken.
   ///
-  /// - Parameter earliest: when the last delayed message can have arrived. It holds up all later ones on its connection.
+  /// - Parameter earliest: when the last delayed message or slow sync can have ended. It holds up all that come after it.
   fileprivate mutating func leaveTimeForFinalReads(notBefore earliest: Instant) {
     guard let old = workload, let planned = old.finalReads else { return }
     let start = max(planned, earliest)
