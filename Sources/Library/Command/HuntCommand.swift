@@ -123,6 +123,9 @@ struct HuntCommand: AsyncParsableCommand {
     let times = [first.window.lowerBound, first.window.upperBound].map { HumanFormat.moment($0.count) }
     var own = run.scenario.faults.isEmpty ? "" : " The scenario's own faults are left out."
     if points.count > 1 { own += " The \(points.count) points of its sweep share the time." }
+    if points.contains(where: \.changesWorkload) {
+      own += " Some runs change the workload, so that a stale read is more likely to show."
+    }
     Terminal.tell(
       "Hunting in \(run.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(names.joined(separator: ", ")).\(own)\n"
     )

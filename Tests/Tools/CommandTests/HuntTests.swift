@@ -80,6 +80,24 @@ struct HuntTests {
     }
   }
 
+  @Test("A hunt in which no run can be judged names the reason")
+  func inconclusive() throws {
+    try Tool.within { folder in
+      // The only operation of this scenario comes before its faults have ended.
+      let answer = try hunt(["\(Tool.root)/scenarios/regressions/D10-recovers-1.yaml"], "--runs", "5", in: folder)
+      let reason = "like this one: recovers: no operation that needs the group was invoked after the last heal.\n"
+      #expect(answer.status == 2 && answer.output.contains(reason), "\(answer.text)")
+    }
+  }
+
+  @Test(
+    "It says so if it changes the workload", arguments: [("{put: 50%, get: 50%}", true), ("{put: 100%}", false)])
+  func changedWorkload(mix: String, isChanged: Bool) throws {
+    let settings = ["--set", "workload={rate: 20/s, mix: \(mix)}", "--set", "expect=[safety]"]
+    let answer = try Tool.within { try hunt([Tool.leaderCrash] + settings, "--runs", "1", in: $0) }
+    #expect(answer.status == 0 && answer.errors.contains("change the workload") == isChanged, "\(answer.text)")
+  }
+
   @Test("A damaged row is left out")
   func damaged() throws {
     try Tool.within { folder in

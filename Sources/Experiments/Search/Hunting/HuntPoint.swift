@@ -27,6 +27,9 @@ package struct HuntPoint: Sendable {
     calm.workload == nil && calm.cluster.program.about.client?.standard != nil && calm.expectations == [.safety]
   }
 
+  /// Whether some runs have fewer keys, fewer writes or a shorter timeout than the scenario.
+  package var changesWorkload: Bool { !workloadChanges.isEmpty }
+
   var span: Nanoseconds { window.upperBound - window.lowerBound }
   var isReal: Bool { calm.cluster.program.kind.usesRealProcesses }
   var hasDatagrams: Bool { calm.network.base.transport == .datagram }
