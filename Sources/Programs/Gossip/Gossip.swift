@@ -33,7 +33,7 @@ public struct Gossip: Program {
   public mutating func step(_ input: Input<Gossip>, context: inout StepContext, effects: inout Effects<Gossip>) {
     switch input {
     case .started(let recovered):
-      known = Self.known(recovered)
+      recover(from: recovered, &effects)
       rest(&context, &effects)
     case .request(let request, let rumour):
       learn([rumour.number], &effects)
@@ -61,12 +61,14 @@ public struct Gossip: Program {
 
   /// Reads the longer one of the two copies, as far as they are readable. A node never forgets a rumor, so the longer
   /// copy is the newer one.
-  private static func known(_ disk: Recovered<GossipRecord>) -> [UInt64] {
-    var known: [UInt64] = []
-    for file in [rumoursFile, copyFile] where disk[file].count > 0 {
-      if case .intact(let record) = disk[file][0], record.rumours.count > known.count { known = record.rumours }
+  private mutating func recover(from disk: Recovered<GossipRecord>, _ effects: inout Effects<Gossip>) {
+    let copies = [Self.rumoursFile, Self.copyFile].map { file -> [UInt64] in
+      guard disk[file].count > 0, case .intact(let record) = disk[file][0] else { return [] }
+      return record.rumours
     }
-    return known
+    known = copies[0].count >= copies[1].count ? copies[0] : copies[1]
+    // Otherwise the node would send a rumor that only one copy has, and one damaged sector could make it forget that.
+    if copies[0] != copies[1] { store(&effects) }
   }
 
   private mutating func learn(_ rumours: [UInt64], _ effects: inout Effects<Gossip>) {
@@ -75,7 +77,10 @@ public struct Gossip: Program {
       let place = known.firstIndex { $0 >= rumour } ?? known.count
       if place == known.count || known[place] != rumour { known.insert(rumour, at: place) }
     }
-    guard known.count > before else { return }
+    if known.count > before { store(&effects) }
+  }
+
+  private mutating func store(_ effects: inout Effects<Gossip>) {
     writes += 1
     effects.append(.replace(Self.rumoursFile, with: GossipRecord(rumours: known)))
     effects.append(.replace(Self.copyFile, with: GossipRecord(rumours: known)))

@@ -34,6 +34,8 @@ public struct GossipMessage: WireMessage, Hashable {
 public struct GossipRecord: StoredRecord, Hashable {
   public let rumours: [UInt64]
 
+  package init(rumours: [UInt64]) { self.rumours = rumours }
+
   public var storedSize: Int { 8 * rumours.count }
 
   public func fold(into digest: inout Digest) {

@@ -53,7 +53,7 @@ struct GossipCheckerTests {
       checker.observeCrash(process: node, at: now)
       nodes[node] = Gossip(id: NodeID(UInt32(node)), settings: Self.settings)
       let records = written.compactMap { if case .replace(_, let record) = $0 { record } else { nil } }
-      step(node, .started(Recovered(files: [ContiguousArray(records)], restarts: 1)))
+      step(node, .started(Recovered(files: records.map { [$0] }, restarts: 1)))
     }
   }
 

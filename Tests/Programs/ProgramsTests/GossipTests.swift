@@ -67,9 +67,20 @@ struct GossipTests {
       if case .replace(_, let record) = effect { record } else { nil }
     }
     var next = Self.node()
-    next.start([ContiguousArray(written)])
+    next.start(written.map { [$0] })
     #expect(next.program.known == [7])
     #expect(sends(next.step(.timerFired(TimerID(0)))).allSatisfy { $0.message.rumours == [7] && $0.after == nil })
+  }
+
+  @Test(
+    "If a crash has left the copies different, a node writes both again before it sends a rumor",
+    arguments: [([7], [7, 8]), ([7, 8], [7]), ([], [7, 8])] as [([UInt64], [UInt64])])
+  func differentCopies(first: [UInt64], second: [UInt64]) {
+    var node = Self.node()
+    let effects = node.start([[GossipRecord(rumours: first)], [GossipRecord(rumours: second)]])
+    let written = effects.compactMap { if case .replace(_, let record) = $0 { record.rumours } else { nil } }
+    #expect(written == [[7, 8], [7, 8]])
+    #expect(sends(node.step(.timerFired(TimerID(0)))).map(\.after) == [WriteToken(1), WriteToken(1)])
   }
 
   @Test("A node whose write fails exits")
