@@ -225,13 +225,20 @@ struct HuntReport {
     let origin =
       finding.first == 0
       ? "without any fault" : "\(HumanFormat.count(UInt64(finding.runs), "run")), first in run \(finding.first)"
-    var lines = scenario.faults.map(Self.line) + [command, DrawnRun.attachment(in: files)]
+    var lines = Self.lines(about: scenario.faults) + [command, DrawnRun.attachment(in: files)]
     if !finding.isMinimal {
       lines.append(
         "Its time for shrinking has run out. To go on: \(Invocation.command(["shrink", "\(folder)/\(name).yaml"]))")
     }
     try Terminal.print("\n✗ \(sentence) (\(origin)).\n" + lines.map { "  \($0)\n" }.joined())
     return JUnitXML.Case(summary, attachment: DrawnRun.attachment(in: files))
+  }
+
+  /// A finding whose time for shrinking has run out can have 200 faults. The last ones are nearest to the failure.
+  private static func lines(about faults: [PlannedFault]) -> [String] {
+    let last = faults.suffix(12).map(line)
+    let hidden = UInt64(faults.count - last.count)
+    return hidden == 0 ? last : ["\(HumanFormat.count(hidden, "earlier fault")), and then:"] + last
   }
 
   private static func line(about fault: PlannedFault) -> String {

@@ -98,6 +98,14 @@ struct HuntTests {
     #expect(answer.status == 0 && answer.errors.contains("change the workload") == isChanged, "\(answer.text)")
   }
 
+  @Test("A finding that has not been shrunk lists only its last faults")
+  func manyFaults() throws {
+    let options = ["--set", "hunt={without: [power]}", "--seed", "2", "--runs", "1", "--shrink", "1ms"]
+    let answer = try Tool.within { try Tool.run(["hunt"] + Self.lazy + options, in: $0) }
+    #expect(answer.output.contains("earlier faults, and then:"), "\(answer.text)")
+    #expect(answer.output.count { $0 == "↯" } == 12)
+  }
+
   @Test("A damaged row is left out")
   func damaged() throws {
     try Tool.within { folder in
