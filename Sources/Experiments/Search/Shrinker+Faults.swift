@@ -6,7 +6,14 @@ import FaultlineWorld
 extension Shrinker {
   /// Replaces the scenario's faults by their individual occurrences, with the times and hosts of the run. After that,
   /// one occurrence can be removed without moving the others.
-  mutating func resolveFaults() { _ = take([best.withResolvedFaults], "faults resolved") }
+  ///
+  /// The run can differ if a fault has waited for its target, because it began within the event that brought the target. So this is
+  /// tried again when there are fewer faults.
+  mutating func resolveFaults() {
+    guard !hasResolvedFaults else { return }
+    let resolved = best.withResolvedFaults
+    hasResolvedFaults = resolved == best.scenario || take([resolved], "faults resolved") != nil
+  }
 
   /// Lets the run begin shortly before its last faults. Without everything before them the random choices differ, so
   /// other seeds are tried too.
@@ -87,7 +94,7 @@ extension Shrinker {
 
 extension RunResult {
   /// The scenario with each occurrence of a fault as a separate fault.
-  package var withResolvedFaults: Scenario { scenario.with(faults: injections) }
+  package var withResolvedFaults: Scenario { scenario.with(faults: injections).withFaultsNumbered }
 
   /// Each occurrence of a fault in the run as a separate fault, ordered by time.
   fileprivate var injections: [PlannedFault] {
@@ -123,18 +130,20 @@ extension PlannedFault {
 }
 
 extension Scenario {
-  /// The scenario with these faults. They are renumbered by position, unless one of them repeats.
-  func with(faults: [PlannedFault]) -> Scenario {
-    var scenario = self
-    let repeats = faults.contains { if case .repeating = $0.schedule { true } else { false } }
-    scenario.faults = faults.enumerated().map { place, fault in
-      var fault = fault
-      // The random choices of a repeating fault depend on its id, so ids must not be reassigned.
-      if !repeats { fault.id = UInt32(place + 1) }
-      return fault
+  /// The scenario with these faults. They keep their ids, on which their random choices depend.
+  package func with(faults: [PlannedFault]) -> Scenario {
+    changed {
+      $0.faults = faults
+      $0.nameFaults()
     }
-    scenario.nameFaults()
-    return scenario
+  }
+
+  /// The scenario with the positions of its faults as their ids, which then need not be written.
+  var withFaultsNumbered: Scenario {
+    changed {
+      for place in faults.indices { $0.faults[place].id = UInt32(place + 1) }
+      $0.nameFaults()
+    }
   }
 
   /// The scenario from `start` on, without anything that came before.

@@ -179,7 +179,7 @@ extension Scenario {
     else { return nil }
     let count = UInt64(workload.mostFinalReads(through: cluster.nodes.count))
     let reads = (0..<count).map { RequestID.firstFinal + $0 }
-    let start = max(Instant.zero + duration + (first - stop), min(first, lastDelayedArrival))
+    let start = max(Instant.zero + duration + (first - stop), min(first, .zero + delays.end))
     return changed {
       $0.duration = original.duration + (start - first)
       $0.setFinalReads(start)
@@ -187,16 +187,13 @@ extension Scenario {
     }
   }
 
-  /// A bound for the arrival of the messages that its faults delay, without those that repeat. Such a message holds up its connection.
-  private var lastDelayedArrival: Instant {
-    var (end, sum) = (Instant.zero, Nanoseconds.zero)
-    for fault in faults {
-      guard case .once(_, let until, let action) = fault.schedule, let latency = action.fault as? AddedLatency
-      else { continue }
-      end = max(end, until)
-      sum = sum + latency.added
-    }
-    return end + sum
+  /// Those of the faults that do not repeat. A delayed message or a slow sync holds up all that come after it.
+  private var delays: Delays {
+    Delays(
+      faults.compactMap { fault in
+        guard case .once(let at, let until, _) = fault.schedule else { return nil }
+        return ((at - Instant.zero)..<(until - Instant.zero), fault)
+      })
   }
 
   /// The scenario with an earlier end. Everything before the new end stays the same.

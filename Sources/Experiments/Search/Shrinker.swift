@@ -54,6 +54,8 @@ package struct Shrinker {
   package private(set) var isPinned = false
   /// Other seeds with which a candidate must fail too.
   private var witnesses: [UInt64] = []
+  private var triesOtherSeeds = true
+  var hasResolvedFaults = false
   /// Scenarios that were run and did not fail in the same way.
   private var refuted: Set<String> = []
 
@@ -95,10 +97,15 @@ package struct Shrinker {
   package mutating func shrink() {
     let original = best.scenario
     removeWhatIsNotNeeded()
-    // This run is made even if the time is up, because the result is of less use without it.
-    guard !isInterrupted(), let longer = best.scenario.withFinalReads(of: original) else { return }
+    finish(with: best.scenario.withFaultsNumbered)
+    if let longer = best.scenario.withFinalReads(of: original) { finish(with: longer) }
+  }
+
+  /// Tries a candidate even if the time is up, because the result is of less use without it.
+  private mutating func finish(with candidate: Scenario) {
+    guard !isInterrupted(), candidate != best.scenario else { return }
     runs += 1
-    if let result = attempt([longer])[0] { best = result }
+    if let result = attempt([candidate])[0] { best = result }
   }
 
   private mutating func removeWhatIsNotNeeded() {
@@ -109,11 +116,15 @@ package struct Shrinker {
     cutTail()
     settleDraws()
     // This needs many other seeds, and a run with real processes takes a second.
-    if !usesRealProcesses { beginLate() }
+    if !usesRealProcesses {
+      minimiseFaultsIfRare()
+      beginLate()
+    }
     while goesOn {
       let start = best.scenario
       cutTail()
       minimiseFaults()
+      resolveFaults()
       cutTail()
       minimiseOperations()
       cutTail()
@@ -127,6 +138,16 @@ package struct Shrinker {
         return
       }
     }
+  }
+
+  /// Other seeds multiply the runs for each candidate. If the failure shows with none of them, the faults are removed without them first.
+  private mutating func minimiseFaultsIfRare() {
+    guard best.scenario.faults.count > 8 else { return }
+    let own = best
+    defer { triesOtherSeeds = true }
+    triesOtherSeeds = take(reseeded(own.scenario, 32), "other seeds") != nil
+    best = own
+    if !triesOtherSeeds { minimiseFaults() }
   }
 
   /// Fixes the random choices that the failure needs, and no others, so that it happens with any seed. These are
@@ -226,7 +247,8 @@ package struct Shrinker {
   /// The number of other seeds that are tried for a candidate that does not fail with its own seed, because a removal
   /// changes later random choices. Shorter runs allow more seeds.
   private var otherSeeds: UInt64 {
-    usesRealProcesses ? 0 : witnesses.isEmpty ? min(32, max(2, budget / max(1, best.events) * 2)) : 0
+    guard triesOtherSeeds, !usesRealProcesses, witnesses.isEmpty else { return 0 }
+    return min(32, max(2, budget / max(1, best.events) * 2))
   }
 
   /// The number of candidates that run with their own seeds before other seeds are tried for them.

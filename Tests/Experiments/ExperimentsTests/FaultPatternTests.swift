@@ -33,9 +33,12 @@ struct FaultPatternTests {
   }
 
   @Test(
-    "The time for a recovery includes a wait that begins during a short fault and outlasts it",
-    arguments: ["disk: {nodes: n1, sync: 3s}", "link: {from: all, to: all, latency: 1ms..3s}"])
-  func longWait(action: String) throws {
+    "The time for a recovery includes a wait that begins during a short fault and outlasts it, and such waits add up",
+    arguments: [
+      ["disk: {nodes: n1, sync: 3s}"], ["link: {from: all, to: all, latency: 1ms..3s}"],
+      ["disk: {nodes: n1, sync: 1s}", "link: {from: all, to: all, latency: 1ms..2s}"],
+    ])
+  func longWait(actions: [String]) throws {
     let text = """
       faultline: 1
       name: a
@@ -45,10 +48,12 @@ struct FaultPatternTests {
       expect: [{recovers: {within: 2s}}]
       """
     let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
-    let fault = """
-      {"id": 1, "action": "\(action)", "subject": "n1", "at": 9000000000, "begins": 9000000000, "length": 100000000}
+    let faults = actions.enumerated().map { index, action in
       """
-    let json = #"{"point": 0, "rules": 0, "faults": [\#(fault)]}"#
+      {"id": \(index + 1), "action": "\(action)", "subject": "n1", "at": 9000000000, "begins": 9000000000, "length": 100000000}
+      """
+    }
+    let json = #"{"point": 0, "rules": 0, "faults": [\#(faults.joined(separator: ", "))]}"#
     let run = point.scenario(of: try JSONDecoder().decode(Trial.self, from: Data(json.utf8)))
     let bounds = run.expectations.compactMap { if case .recovers(let bound, _) = $0 { bound } else { nil } }
     #expect(bounds == [.seconds(5)])

@@ -1,6 +1,7 @@
 import FaultlineExperiments
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
+import FaultlineScenarios
 import FaultlineSearch
 import FaultlineWorld
 import Testing
@@ -74,8 +75,10 @@ struct ShrinkTests {
     #expect(try Run(tolerant, telemetry: .off).perform().verdict == .pass)
   }
 
-  @Test("These final reads wait for the messages that a fault has delayed")
-  func delayedFinalReads() throws {
+  @Test(
+    "These final reads wait for the messages and syncs that a fault has delayed",
+    arguments: ["latency: {from: all, to: all, add: 25s}", "disk: {nodes: all, sync: 25s}"])
+  func delayedFinalReads(fault: String) throws {
     var shrinker = try shrinker(
       """
       faultline: 1
@@ -83,17 +86,49 @@ struct ShrinkTests {
       duration: 30s
       cluster: {nodes: 3}
       workload: {type: set-full, clients: 2, rate: 20/s, start: 1s, stop: 27s, final_reads: 27100ms}
-      faults: [{at: 6s, for: 1s, latency: {from: all, to: all, add: 8s}}]
+      faults: [{at: 6s, for: 1s, \(fault)}]
       expect: [{recovers: {within: 20ms}}]
       """)
     shrinker.shrink()
-    guard case .once(_, let until, let action)? = shrinker.scenario.faults.first?.schedule else {
-      Issue.record("the fault is gone")
-      return
+    // They never begin later than in the original scenario.
+    #expect(shrinker.scenario.workload?.finalReads == .zero + .milliseconds(27_100))
+  }
+
+  @Test("A fault chooses the same hosts after an earlier one has been removed")
+  func sameHosts() throws {
+    let faults = (1...8).map { "{at: \($0)s, for: 10ms, pause: random}" }.joined(separator: ", ")
+    let whole = try scenario(
+      "{faultline: 1, name: a, duration: 9s, cluster: {nodes: 7}, faults: [\(faults)], expect: [{converges: {within: 500ms}}]}"
+    )
+    func hosts(in scenario: Scenario) throws -> [[NodeID]] {
+      try Run(scenario, telemetry: .off).perform().recording.faults.flatMap(\.occurrences).map(\.hosts)
     }
-    let added = try #require(action.fault as? AddedLatency).added
-    #expect(added > .seconds(1))
-    #expect(try #require(shrinker.scenario.workload?.finalReads) >= until + added)
+    let before = try hosts(in: whole)
+    #expect(Set(before).count > 2)
+    #expect(try hosts(in: whole.with(faults: Array(whole.faults.dropFirst()))) == Array(before.dropFirst()))
+  }
+
+  @Test(
+    "If a failure shows with no other seed, its faults are removed before any candidate is run with many seeds",
+    arguments: [("5s", "faults"), ("1ms", "the beginning")])
+  func rare(bound: String, firstStage: String) throws {
+    // With the seed 288, all three first election timeouts are close to their maximum.
+    let text = """
+      faultline: 1
+      name: late
+      duration: 15s
+      cluster: {nodes: 3, raft: {election_timeout: 1s..10s}}
+      workload: {clients: 1, rate: 5/s}
+      faults: [{every: 100ms, between: [2s, 3500ms], one_of: [{pause: n1, for: 1ms}]}]
+      expect: [{recovers: {within: \(bound)}}]
+      """
+    var stages: [String] = []
+    let shrinker = Shrinker(
+      try scenario(text), seed: 288, jobs: 1, goesOn: { stages.isEmpty },
+      tell: { if ["faults", "the beginning"].contains($0.stage) { stages.append($0.stage) } })
+    var stopped = try #require(shrinker)
+    stopped.shrink()
+    #expect(stages == [firstStage])
   }
 
   @Test(

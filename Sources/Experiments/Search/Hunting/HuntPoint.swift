@@ -128,8 +128,8 @@ package struct HuntPoint: Sendable {
     let faults = ordered.compactMap { fault in
       (try? ScenarioReader.fault(text: fault.text, context)).map { (drawn: fault, planned: $0) }
     }
-    let delays = Self.delays(of: faults)
-    let aftermath = max(Self.longestStretch(of: trial.faults), delays.map(\.sum).max() ?? .zero)
+    let delays = Delays(faults.map { ($0.drawn.begins..<$0.drawn.ends, $0.planned) })
+    let aftermath = max(Self.longestStretch(of: trial.faults), delays.longest)
     scenario.expectations = calm.expectations.map { expectation in
       switch expectation {
       case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
@@ -143,8 +143,7 @@ package struct HuntPoint: Sendable {
     let needed = scenario.expectations == calm.expectations ? .zero : aftermath
     scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
     if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
-    let lastArrival = delays.map { $0.ends + $0.sum }.max() ?? .zero
-    if isReal { scenario.leaveTimeForFinalReads(notBefore: .zero + lastArrival) }
+    if isReal { scenario.leaveTimeForFinalReads(notBefore: .zero + delays.end) }
     for change in trial.workloadChanges ?? [] where workloadChanges.contains(change) { change.apply(to: &scenario) }
     scenario.faults = faults.map { fault, planned in
       var planned = planned
@@ -166,33 +165,6 @@ package struct HuntPoint: Sendable {
       longest = max(longest, stretch.upperBound - stretch.lowerBound)
     }
     return longest
-  }
-
-  /// The waits of faults that act together add up, so that a request can be under way for longer than they last.
-  private static func delays(of faults: [(drawn: Trial.Fault, planned: PlannedFault)]) -> [(
-    ends: Nanoseconds, sum: Nanoseconds
-  )] {
-    let delays = faults.filter { $0.planned.longestWait > .zero }.map { drawn, planned in
-      (times: drawn.begins..<drawn.ends, added: planned.longestWait)
-    }
-    return delays.map { one in
-      let together = delays.filter { $0.times.contains(one.times.lowerBound) }
-      return (one.times.upperBound, together.reduce(Nanoseconds.zero) { $0 + $1.added })
-    }
-  }
-}
-
-extension PlannedFault {
-  /// The longest time that a sync or a message can take if it begins during this fault. It can exceed the length of the fault.
-  fileprivate var longestWait: Nanoseconds {
-    let waits: [Distribution?] =
-      switch actions.first?.fault {
-      case let latency as AddedLatency: [.constant(latency.added)]
-      case let disk as DiskFault: [disk.change.write, disk.change.sync]
-      case let link as LinkFault: [link.change.latency, link.change.reorderDelay]
-      default: []
-      }
-    return waits.reduce(.zero) { $0 + ($1?.limit ?? .zero) }
   }
 }
 
