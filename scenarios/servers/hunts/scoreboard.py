@@ -55,6 +55,9 @@ DEBIAN = "Debian's version", f"{SERVER}.environment.PATH=/usr/bin:/bin"
 FENCED = "`fenced-lock`", "workload.type=fenced-lock"
 EXT4 = "ext4", "disks.filesystem=ext4"
 SINGLE = range(2, 6)
+# A hunt writes "power: n1", and a run "power of n1".
+POWER = "power(:| of) "
+ONE_LOSS_OF_POWER = rf"loss of power at(?!.*{POWER}.*{POWER}).*{POWER}n\d(?!,n)"
 SYSTEMS = [
     System("etcd", ("hunts/etcd",), [
         Bug("etcd-18089", f"{ETCD}/18089", r"left the deletion .* at revision (\d+) out of a watch from revision \1"),
@@ -83,7 +86,7 @@ SYSTEMS = [
     ]),
     System("nats", ("hunts/nats",), [
         Bug("nats-7564", f"{NATS}/7564", "missed linearizable.*loss of power", [0]),
-        Bug("nats-7567", f"{NATS}/7567", "missed linearizable.*loss of power", [1]),
+        Bug("nats-7567", f"{NATS}/7567", f"missed linearizable.*{ONE_LOSS_OF_POWER}", [0, 1]),
         Bug("nats-7549", f"{NATS}/7549", "missed linearizable.*damage", [2], ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]")),
     ]),
     System("zookeeper", ("hunts/zookeeper",), [
