@@ -4,13 +4,16 @@ import FaultlinePrimitives
 
 extension Format where Value: FixedWidthInteger & Sendable {
   package static func integer(_ bounds: ClosedRange<Value>) -> Format {
-    var schema: SchemaValue = ["type": "integer", "minimum": .number(Int(bounds.lowerBound))]
-    if let most = Int(exactly: bounds.upperBound) { schema.append("maximum", .number(most)) }
+    @Sendable func schema() -> SchemaValue {
+      var schema: SchemaValue = ["type": "integer", "minimum": .number(Int(bounds.lowerBound))]
+      if let most = Int(exactly: bounds.upperBound) { schema.append("maximum", .number(most)) }
+      return schema
+    }
     return Format(
       read: { field throws(ScenarioError) in
         Value(try field.integer(in: UInt64(bounds.lowerBound)...UInt64(bounds.upperBound)))
       },
-      write: { "\($0)" }, schema: schema)
+      write: { "\($0)" }, schema: schema())
   }
 
   /// A size in bytes, such as 64kB.

@@ -4,16 +4,19 @@ package struct Format<Value>: Sendable {
   package let read: @Sendable (Field) throws(ScenarioError) -> Value
   /// Returns canonical YAML on one line. Reading it gives an equal value.
   package let write: @Sendable (Value) -> String
-  /// A JSON Schema that accepts every value that `read` accepts, and possibly more.
-  package let schema: SchemaValue
+  private let makeSchema: @Sendable () -> SchemaValue
 
+  /// A JSON Schema that accepts every value that `read` accepts, and possibly more.
+  package var schema: SchemaValue { makeSchema() }
+
+  /// - Parameter schema: is only evaluated when it is needed. For a section it costs more than reading a scenario.
   package init(
     read: @escaping @Sendable (Field) throws(ScenarioError) -> Value, write: @escaping @Sendable (Value) -> String,
-    schema: SchemaValue
+    schema: @autoclosure @escaping @Sendable () -> SchemaValue
   ) {
     self.read = read
     self.write = write
-    self.schema = schema
+    makeSchema = schema
   }
 }
 
@@ -38,8 +41,6 @@ extension Format {
 /// ```
 package struct Key<Settings: Sendable>: Sendable {
   package let name: String
-  /// A sentence for the documentation.
-  package let explanation: String
   package let read: @Sendable (Field, inout Settings) throws(ScenarioError) -> Void
   /// Returns the value as YAML; nil if there is none.
   package let value: @Sendable (Settings) -> String?
@@ -51,9 +52,12 @@ package struct Key<Settings: Sendable>: Sendable {
   /// The page and section in `docs` with more information.
   private(set) var page: String?
   // Descriptions are only made when they are needed, because the keys of a fault are built for each fault.
+  private var makeExplanation: @Sendable () -> String
   private let makeSchema: @Sendable () -> SchemaValue
   private var makeRows: @Sendable () -> [KeyRow] = { [] }
 
+  /// A sentence for the documentation.
+  package var explanation: String { makeExplanation() }
   package var schema: SchemaValue { makeSchema() }
   /// If the value is a map, its keys, for the documentation.
   package var rows: [KeyRow] { makeRows() }
@@ -105,21 +109,23 @@ package struct Key<Settings: Sendable>: Sendable {
     value: @escaping @Sendable (Settings) -> String?
   ) {
     self.name = name
-    self.explanation = explanation
+    makeExplanation = { explanation }
     makeSchema = schema
     self.read = read
     self.value = value
   }
 
   /// Creates a key that is only described here. Separate code reads and writes it.
-  package init(_ name: String, _ schema: SchemaValue, _ explanation: String) {
-    self.init(name, explanation, schema: { schema }, read: { _, _ in }, value: { _ in nil })
+  package init(_ name: String, _ schema: @autoclosure @escaping @Sendable () -> SchemaValue, _ explanation: String)
+  {
+    self.init(name, explanation, schema: schema, read: { _, _ in }, value: { _ in nil })
   }
 
   /// Creates a key for a section that is only described here. Separate code reads and writes it.
-  package init<Other>(_ name: String, _ section: Section<Other>) {
-    self.init(name, section.schema, section.explanation)
-    makeRows = { section.rows }
+  package init<Other>(_ name: String, _ section: @autoclosure @escaping @Sendable () -> Section<Other>) {
+    self.init(name, section().schema, "")
+    makeExplanation = { section().explanation }
+    makeRows = { section().rows }
   }
 
   /// Creates a key whose value is a map. The keys of the map set properties of the same settings.
@@ -175,7 +181,9 @@ package struct Key<Settings: Sendable>: Sendable {
   package func page(_ page: String) -> Key { changed { $0.page = page } }
 
   /// Lists the keys of `section` in the documentation, for a key whose value is a map.
-  package func listing<Other>(_ section: Section<Other>) -> Key { changed { $0.makeRows = { section.rows } } }
+  package func listing<Other>(_ section: @autoclosure @escaping @Sendable () -> Section<Other>) -> Key {
+    changed { $0.makeRows = { section().rows } }
+  }
 
   private func changed(_ change: (inout Key) -> Void) -> Key {
     var key = self
