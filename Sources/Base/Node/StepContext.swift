@@ -12,7 +12,8 @@ public struct DrawCounters: Sendable {
 /// What the host provides to a process during a step: two clocks and random choices.
 public struct StepContext: Sendable {
   /// The clock for timers, leases and timeouts. It never runs backwards.
-  public let monotonic: Instant
+  @inlinable public var monotonic: Instant { shownMonotonic }
+  @usableFromInline var shownMonotonic: Instant
   /// The wall clock, in nanoseconds since 1970: for certificates, hybrid clocks and display. It may jump.
   ///
   /// The host records whether it was read, because a fault of a clock that is never read has no effect.
@@ -24,7 +25,7 @@ public struct StepContext: Sendable {
     }
   }
   /// The wall clock's reading, for the host itself.
-  @usableFromInline package let shownWall: Instant
+  @usableFromInline package var shownWall: Instant
   /// Whether the program has read the wall clock in this step.
   @usableFromInline package var readsWall = false
   /// Whether spans and metrics are recorded. Nothing but telemetry may depend on this.
@@ -34,8 +35,8 @@ public struct StepContext: Sendable {
   /// Whether the input has a span or the process has open ones. If not, only a span that begins a trace can be recorded, so
   /// that a program can save the work for all others.
   @usableFromInline package var isTraced: Bool
-  @usableFromInline let choices: Choices
-  @usableFromInline let process: Entities
+  @usableFromInline package var choices: Choices
+  @usableFromInline var process: Entities
   @usableFromInline package var draws: DrawCounters
   /// A hash of the values that were chosen in this step, for the process's digest.
   @usableFromInline package var drawn: UInt64 = 0
@@ -44,12 +45,24 @@ public struct StepContext: Sendable {
   package init(
     monotonic: Instant, wall: Instant, telemetry: Bool, choices: Choices, process: Entities, draws: DrawCounters
   ) {
-    self.monotonic = monotonic
+    shownMonotonic = monotonic
     shownWall = wall
     (self.telemetry, measures, isTraced) = (telemetry, telemetry, telemetry)
     self.choices = choices
     self.process = process
     self.draws = draws
+  }
+
+  /// Prepares this context for another step. A host that keeps one context saves the cost of making and destroying one for each step.
+  @inlinable
+  @inline(__always)
+  package mutating func begin(monotonic: Instant, wall: Instant, process: Entities, draws: DrawCounters) {
+    shownMonotonic = monotonic
+    shownWall = wall
+    readsWall = false
+    self.process = process
+    self.draws = draws
+    drawn = 0
   }
 
   /// A random duration from `distribution`. `slot` selects the counter for this purpose, and is below

@@ -32,29 +32,30 @@ extension Simulation {
   @inlinable
   mutating func step(_ input: Input<P>, _ index: Int, _ incoming: TraceContext?, mark: UInt64) {
     let reading = clocks[index].reading(at: now)
-    var context = StepContext(
-      monotonic: reading, wall: clocks[index].wall(reading), telemetry: telemetry.isOn, choices: choices,
-      process: Entities(processes[index].endpoint.word), draws: draws[index])
+    let isTraced = telemetry.isOn && (incoming != nil || telemetry.hasOpenSpans(index))
+    stepContext.begin(
+      monotonic: reading, wall: clocks[index].wall(reading), process: Entities(processes[index].endpoint.word),
+      draws: draws[index])
     if telemetry.isOn {
-      context.measures = telemetry.measures
-      context.isTraced = incoming != nil || telemetry.hasOpenSpans(index)
+      stepContext.measures = telemetry.measures
+      stepContext.isTraced = isTraced
     }
     let showsChange = processes[index].step(
-      input, context: &context, effects: &effects, checker: &checker, index: index, at: now)
-    draws[index] = context.draws
+      input, context: &stepContext, effects: &effects, checker: &checker, index: index, at: now)
+    draws[index] = stepContext.draws
     if !faults.unreadClocks.isEmpty {
-      faults.noteStep(on: processes[index].endpoint.host, readsWall: context.readsWall)
+      faults.noteStep(on: processes[index].endpoint.host, readsWall: stepContext.readsWall)
     }
     if plan.digests {
       processes[index].digest.fold(UInt64(bitPattern: reading.nanoseconds), mark)
-      processes[index].digest.fold(UInt64(bitPattern: context.shownWall.nanoseconds), context.drawn)
+      processes[index].digest.fold(UInt64(bitPattern: stepContext.shownWall.nanoseconds), stepContext.drawn)
     }
     if telemetry.isOn, !effects.telemetry.isEmpty {
       telemetry.take(effects.telemetry, of: index, incoming, at: now)
     }
     if recorder.keepsTrace { recorder.touch(index) }
     if !effects.items.isEmpty { carryOutEffects(of: index) }
-    if telemetry.isOn, context.isTraced || !effects.telemetry.isEmpty {
+    if telemetry.isOn, isTraced || !effects.telemetry.isEmpty {
       telemetry.endStep()
       effects.telemetry.removeAll(keepingCapacity: true)
     }

@@ -52,8 +52,9 @@ import FaultlineTelemetry
   @usableFromInline var rolling = Digest()
   /// The number of events since virtual time last advanced.
   @usableFromInline var sinceTimeMoved: UInt64 = 0
-  /// A buffer that is reused in every step.
+  /// These two are reused in every step.
   @usableFromInline var effects = Effects<P>()
+  @usableFromInline var stepContext: StepContext
   package internal(set) var companion: (any Companion)?
   /// These are read for each event, which must not copy the companion.
   @usableFromInline var hasCompanion = false, companionIsViolated = false
@@ -89,6 +90,9 @@ import FaultlineTelemetry
     draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
     faults = FaultTracker(plan.faults)
     telemetry = TelemetryRecorder(plan.telemetry, names: plan.names, choices)
+    stepContext = StepContext(
+      monotonic: .zero, wall: .zero, telemetry: telemetry.isOn, choices: choices, process: Entities(0),
+      draws: DrawCounters())
     recorder = TraceRecorder(plan)
     nextSample = plan.telemetry.sampling == nil ? .never : .zero
     rolling.fold(plan.seed, UInt64(plan.programs.count))
@@ -102,6 +106,7 @@ import FaultlineTelemetry
   /// Makes all further random choices from another seed, except those of the workload.
   package mutating func reseed(_ seed: UInt64) {
     choices = Choices(seed: seed, fixed: plan.choices.map(\.fixed))
+    stepContext.choices = choices
     scheduler.draw(from: choices)
     companion?.reseed(seed)
     plan.system?.reseed(seed)

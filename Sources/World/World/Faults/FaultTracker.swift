@@ -273,6 +273,7 @@ extension FaultTracker {
   /// The program on this host has taken a step. Credits the faults that changed a clock which the program now uses.
   @usableFromInline mutating func noteStep(on host: NodeID, readsWall: Bool) {
     func isRead(_ clock: UnreadClock) -> Bool { clock.host == host && (readsWall || clock.affectsTimers) }
+    guard unreadClocks.contains(where: isRead) else { return }
     for clock in unreadClocks where isRead(clock) { credit(.clocksRead, fault: clock.fault) }
     unreadClocks.removeAll(where: isRead)
   }
