@@ -3,7 +3,9 @@ import FaultlinePrimitives
 import FaultlineWorkloads
 
 /// Turns the operations of a workload into those of the store. A counter is a list of its amounts, and a set is that of one key.
-public struct KVRequests: RequestSource {
+///
+/// It is a class because the compiler would copy a structure for each request, with all that it refers to.
+public final class KVRequests: RequestSource {
   public typealias Response = KVOutcome
 
   static let functions = Register.functions + [.addAmount, .readCounter, .addElement, .readSet]
@@ -14,6 +16,8 @@ public struct KVRequests: RequestSource {
   private let store: Register?
   private let valueSize: Int
   private let reads: [UInt64]
+  /// Requests share the first keys, which saves an allocation for each.
+  private let firstKeys = (0..<64).map(KVKey.init(number:))
 
   /// - Parameters:
   ///   - valueSize: the size of each written value in bytes, at least 8.
@@ -28,7 +32,7 @@ public struct KVRequests: RequestSource {
 
   public func request(number: UInt64, choices: Choices) -> KVOperation {
     let (kind, place, value, expected) = numbers(of: number, choices)
-    let key = KVKey(number: place)
+    let key = place < firstKeys.count ? firstKeys[place] : KVKey(number: place)
     switch kind {
     case .put: return .put(key, bytes(value))
     case .get:
