@@ -84,7 +84,6 @@ private struct Walk {
   var orders = Outbox<Order>()
   var ill: Set<Series> = []
   var asked: [(ticket: Ticket, attempt: Int)] = []
-  var digest = Digest()
   let series: [Series]
 
   init(seed: UInt64) {
@@ -157,7 +156,6 @@ private struct Walk {
       if case .report(.threshold(let metric, let share)) = order { context.experience.thresholds[metric] = share }
     }
     audit.check(loop, at: now)
-    digest.fold(bytes: Array("\(loop)".utf8))
   }
 }
 
@@ -182,7 +180,8 @@ struct RandomWalkTests {
       one.step()
       other.step()
       third.step()
+      #expect("\(one.loop)" == "\(other.loop)")
     }
-    #expect(one.digest == other.digest && one.digest != third.digest)
+    #expect("\(one.loop)" != "\(third.loop)")
   }
 }

@@ -133,7 +133,8 @@ struct HouseTests {
 
   /// Whether a line of code contains this word, and not as the end of a longer one.
   private static func contains(_ word: String, _ code: String) -> Bool {
-    code.ranges(of: word).contains { place in
+    guard strstr(code, word) != nil else { return false }
+    return code.ranges(of: word).contains { place in
       let isLonger = place.lowerBound > code.startIndex && code[code.index(before: place.lowerBound)].isLetter
       return !(isLonger && word.first!.isLetter)
     }
@@ -144,7 +145,7 @@ struct HouseTests {
     var places: [Substring: [String]] = [:]
     for target in Self.modules {
       for (name, lines) in try Self.files(of: target) {
-        for line in lines {
+        for line in lines where strstr(line, "Purpose(") != nil {
           guard let found = line.firstMatch(of: /Purpose\((\d+), "/) else { continue }
           places[found.1, default: []].append(name)
         }
