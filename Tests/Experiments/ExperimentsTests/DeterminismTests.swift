@@ -6,10 +6,15 @@ import Testing
 
 @Suite("Determinism")
 struct DeterminismTests {
-  @Test("Every scenario reaches its golden digest with its own seed", arguments: Shelf.paths)
-  func golden(path: String) throws {
+  private let golden: [String: String]
+
+  init() throws {
     let data = try Data(contentsOf: URL(fileURLWithPath: "\(Shelf.root)/scenarios/golden.json"))
-    let golden = try JSONDecoder().decode([String: String].self, from: data)
+    golden = try JSONDecoder().decode([String: String].self, from: data)
+  }
+
+  @Test("Every scenario reaches its golden digest with its own seed", arguments: Shelf.paths)
+  func digest(path: String) throws {
     let scenario = try Shelf.read(path)
     let digest = try Run(scenario, telemetry: .off).perform().digest.hexadecimal
     #expect(digest == golden[scenario.name], "a change of a golden digest needs its reason in the commit message")
@@ -17,8 +22,6 @@ struct DeterminismTests {
 
   @Test("The golden file names every scenario and nothing else")
   func goldenIsComplete() throws {
-    let data = try Data(contentsOf: URL(fileURLWithPath: "\(Shelf.root)/scenarios/golden.json"))
-    let golden = try JSONDecoder().decode([String: String].self, from: data)
     #expect(try Set(golden.keys) == Set(Shelf.paths.map { try Shelf.read($0).name }))
     #expect(Shelf.paths.count >= 7)
   }
@@ -27,12 +30,12 @@ struct DeterminismTests {
   func telemetry(path: String) throws {
     let scenario = try Shelf.read(path)
     let plans = [
-      TelemetryPlan.off, TelemetryPlan(spans: true, sampling: nil),
-      TelemetryPlan(spans: false, sampling: .milliseconds(300)),
+      TelemetryPlan(spans: true, sampling: nil), TelemetryPlan(spans: false, sampling: .milliseconds(300)),
       TelemetryPlan(scenario),
     ]
-    let digests = try plans.map { try Run(scenario, seed: 99, telemetry: $0).perform().digest }
-    #expect(Set(digests).count == 1)
+    for plan in plans {
+      #expect(try Run(scenario, telemetry: plan).perform().digest.hexadecimal == golden[scenario.name])
+    }
   }
 
   @Test(
