@@ -78,8 +78,10 @@ def clone(out):
         if not (out / name).exists():
             output("git", "clone", "--quiet", "--no-checkout", ROOT, name, folder=out)
             output("git", "checkout", "--quiet", "--detach", commit, folder=out / name)
-    if output("git", "rev-parse", "HEAD", folder=out / "new") != output("git", "rev-parse", "HEAD", folder=ROOT):
-        sys.exit(f"{out} has the figures of another commit; expected a new folder")
+    # A commit that changes only documents, such as the one with these figures, does not make them stale.
+    measured = [f"HEAD:{path}" for path in ["Package.swift", "Sources", "Tests", "scenarios", "faultline"]]
+    if output("git", "rev-parse", *measured, folder=out / "new") != output("git", "rev-parse", *measured, folder=ROOT):
+        sys.exit(f"{out} has the figures of other sources; expected a new folder")
 
 
 def build(out):
@@ -90,8 +92,8 @@ def build(out):
 
 def simulation(out):
     def bench(row):
-        # A run of the large mesh takes most of a minute.
-        runs = 1 if row.startswith("mesh") else 3
+        # A run of the large mesh takes most of a minute. Short runs are many, because the speed of a shared machine varies.
+        runs = 1 if row.startswith("mesh") else 9
         return json.loads(output("./faultline-lab", "bench", "--format=json", f"--runs={runs}", f"--only={row}", folder=out / "new"))
 
     found = {row: bench(row) for row, (part, *_) in ROWS.items() if part == "simulation"}
