@@ -16,7 +16,7 @@ extension ReplicaChecker {
   mutating func noteCollection(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
     guard let dot = newChange(of: program, process, now) else { return }
     let past = views[process].known
-    let forgotten = views[process].values.tombstones.subtracting(SharedValues(program.objects).tombstones)
+    let forgotten = Set(views[process].values.tombstones).subtracting(SharedValues(program.objects).tombstones)
     var change = SharedHistory.Change(dot: dot, past: past, at: now)
     change.replaced = history.left(in: past).remembered.filter {
       forgotten.contains(history.changes[$0].entry!.slot)

@@ -16,8 +16,6 @@ struct SharedHistory: Sendable {
     var timestamp: HybridTimestamp?
     /// What the change leaves in a slot. The value is nil for a tombstone.
     var entry: (slot: Slot, value: UInt64?)?
-    /// Equal for the entries of one slot, which can thus be grouped without hashing.
-    var slotNumber = 0
     /// The indices of the changes that it replaces or, if it is a collection, forgets.
     var replaced: [Int] = []
     /// The members for which a collection did not wait.
@@ -28,17 +26,16 @@ struct SharedHistory: Sendable {
   private(set) var changes: ContiguousArray<Change> = []
   /// The number of changes that each replica has made.
   private(set) var made = VersionVector()
-  /// For each replica, the indices of its changes. Never iterated, like `neighbors`: the order would not be deterministic.
-  private var indices: [ReplicaID: [Int]] = [:]
-  private var slotNumbers: [Slot: Int] = [:]
-  /// The characters between which each character was inserted.
+  /// For each replica, the indices of its changes.
+  private var indices = AscendingMap<ReplicaID, [Int]>()
+  /// The characters between which each character was inserted. Never iterated: the order would not be deterministic.
   private var neighbors: [Unicode.Scalar: (left: Unicode.Scalar?, right: Unicode.Scalar?)] = [:]
 
   /// - Precondition: the change is its replica's next.
   mutating func append(_ change: Change) {
     let dot = made.next(change.dot.replica)
     precondition(dot == change.dot, "changes are numbered without gaps")
-    indices[dot.replica, default: []].append(changes.count)
+    indices[dot.replica] = (indices[dot.replica] ?? []) + [changes.count]
     changes.append(change)
   }
 
@@ -69,10 +66,6 @@ struct SharedHistory: Sendable {
         $0.object == .text && !text.isEmpty && $0.element == text[Int(place % UInt64(text.count))].value
       }
     }
-    if let slot = change.entry?.slot {
-      change.slotNumber = slotNumbers[slot] ?? slotNumbers.count
-      slotNumbers[slot] = change.slotNumber
-    }
     // Nothing replaces a removal from a two-phase set.
     if let slot = change.entry?.slot, slot.object != .twoPhaseSet { isReplaced = { $0 == slot } }
     if let isReplaced { change.replaced = left(in: past).all.filter { isReplaced(changes[$0].entry!.slot) } }
@@ -81,7 +74,10 @@ struct SharedHistory: Sendable {
 
   /// The indices of the changes that `known` contains.
   func indices(in known: VersionVector) -> [Int] {
-    known.entries.flatMap { indices[$0.replica]?.prefix(Int(clamping: $0.count)) ?? [] }
+    var found: [Int] = []
+    found.reserveCapacity(changes.count)
+    for (replica, count) in known.entries { found += indices[replica]?.prefix(Int(clamping: count)) ?? [] }
+    return found
   }
 
   /// The changes in `known` that have an entry and are not replaced, and those of them that are not forgotten either.
@@ -114,11 +110,11 @@ struct SharedHistory: Sendable {
 
   private func values(of entries: [Int]) -> SharedValues {
     var values = SharedValues()
-    values.slots.reserveCapacity(entries.count)
-    var rest = entries.sorted { changes[$0].slotNumber < changes[$1].slotNumber }[...]
+    values.slots.entries.reserveCapacity(entries.count)
+    var rest = entries.sorted { changes[$0].entry!.slot < changes[$1].entry!.slot }[...]
     while let first = rest.first {
       let slot = changes[first].entry!.slot
-      let indices = rest.prefix { changes[$0].slotNumber == changes[first].slotNumber }
+      let indices = rest.prefix { changes[$0].entry!.slot == slot }
       rest = rest[indices.endIndex...]
       let value: [UInt64]?
       switch slot.object {
@@ -129,7 +125,7 @@ struct SharedHistory: Sendable {
       default: value = indices.allSatisfy { changes[$0].entry!.value != nil } ? [] : nil
       }
       values.slots[slot] = value
-      if value == nil, slot.object != .twoPhaseSet { values.tombstones.insert(slot) }
+      if value == nil, slot.object != .twoPhaseSet { values.tombstones.append(slot) }
     }
     return values
   }

@@ -14,7 +14,22 @@ package enum SharedObject: String, CaseIterable, Sendable {
 
   package static let standard: [SharedObject] = [.counter, .balance, .set, .register, .map]
 
-  var number: UInt64 { UInt64(Self.allCases.prefix { $0 != self }.count) }
+  /// Its index in `allCases`. Each comparison of two slots needs it.
+  package var number: UInt64 {
+    switch self {
+    case .counter: 0
+    case .balance: 1
+    case .set: 2
+    case .register: 3
+    case .map: 4
+    case .growOnlySet: 5
+    case .twoPhaseSet: 6
+    case .removeWinsSet: 7
+    case .multiValue: 8
+    case .nested: 9
+    case .text: 10
+    }
+  }
 
   /// Its share of the workload. A text has two kinds of insertions to one removal, so that it grows.
   var operations: Int {
@@ -49,7 +64,7 @@ package struct SharedObjects: Document {
 
   package init() {}
 
-  // These two do what `Document` does with `fields`, whose key paths took a sixth of a run.
+  // These three do what `Document` does with `fields`, whose key paths took a sixth of a run.
 
   @discardableResult
   package mutating func merge(_ other: SharedObjects) -> Bool {
@@ -59,6 +74,14 @@ package struct SharedObjects: Document {
       twoPhaseSet.merge(other.twoPhaseSet), removeWinsSet.merge(other.removeWinsSet),
       multiValue.merge(other.multiValue), nested.merge(other.nested), text.merge(other.text),
     ].contains(true)
+  }
+
+  package var tombstones: Int {
+    [
+      counter.tombstones, balance.tombstones, set.tombstones, register.tombstones, map.tombstones,
+      growOnlySet.tombstones, twoPhaseSet.tombstones, removeWinsSet.tombstones, multiValue.tombstones,
+      nested.tombstones, text.tombstones,
+    ].reduce(0, +)
   }
 
   package func encode(into writer: inout WireWriter) {

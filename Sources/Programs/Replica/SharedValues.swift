@@ -1,3 +1,5 @@
+import FaultlineReplication
+
 /// A part of a shared object that has a value of its own: an element, a key, a register or a character.
 struct Slot: Hashable, Comparable, Sendable {
   let object: SharedObject
@@ -41,8 +43,10 @@ struct SharedValues: Sendable {
   var counter: UInt64 = 0
   var balance: Int64 = 0
   /// The values of each slot that has any, in ascending order. An element or a character has none, and is only listed.
-  var slots: [Slot: [UInt64]] = [:]
-  var tombstones: Set<Slot> = []
+  /// Slots are few, so a search among them takes less time than a hash.
+  var slots = AscendingMap<Slot, [UInt64]>()
+  /// In ascending order.
+  var tombstones: [Slot] = []
   /// The specifications leave the order of concurrent insertions open, and do not set this.
   var text: [Unicode.Scalar] = []
 
@@ -51,37 +55,43 @@ struct SharedValues: Sendable {
   init(_ objects: SharedObjects) {
     (counter, balance) = (objects.counter.value, objects.balance.value)
     text = Array(objects.text.description.unicodeScalars)
-    slots.reserveCapacity(64 + text.count)
-    let sets =
-      [(SharedSet.growOnly, objects.growOnlySet.elements, []), (.twoPhase, objects.twoPhaseSet.elements, [])]
-      + ([(SharedSet.removeWins, objects.removeWinsSet)]
-      + objects.nested.keys.map { (.nested($0), objects.nested[$0]) })
-      .map { ($0, $1.elements, $1.removed) }
-    for (set, elements, removed) in sets {
-      for element in elements { slots[set.slot(element)] = [] }
-      tombstones.formUnion(removed.map(set.slot))
-    }
-    for element in objects.set.elements { slots[Slot(object: .set, element: element)] = [] }
-    for character in text { slots[Slot(object: .text, element: UInt64(character.value))] = [] }
-    for key in objects.map.keys { slots[Slot(object: .map, key: key)] = objects.map[key].map { [$0] } }
-    tombstones.formUnion(objects.map.removed.map { Slot(object: .map, key: $0) })
+    slots.entries.reserveCapacity(64 + text.count)
+    // The slots are added in ascending order, so that none has to be moved.
+    add(objects.set.elements) { Slot(object: .set, element: $0) }
     slots[Slot(object: .register)] = objects.register.value.map { [$0] }
+    for key in objects.map.keys { slots[Slot(object: .map, key: key)] = objects.map[key].map { [$0] } }
+    tombstones = objects.map.removed.map { Slot(object: .map, key: $0) }
+    add(objects.growOnlySet.elements, as: SharedSet.growOnly.slot)
+    add(objects.twoPhaseSet.elements, as: SharedSet.twoPhase.slot)
+    add(objects.removeWinsSet, as: .removeWins)
     let siblings = objects.multiValue.values.sorted()
     slots[Slot(object: .multiValue)] = siblings.isEmpty ? nil : siblings
+    for key in objects.nested.keys { add(objects.nested[key], as: .nested(key)) }
+    add(text.map { UInt64($0.value) }.sorted()) { Slot(object: .text, element: $0) }
+  }
+
+  private mutating func add(_ elements: [UInt64], as slot: (UInt64) -> Slot) {
+    for element in elements { slots[slot(element)] = [] }
+  }
+
+  private mutating func add(_ set: RemoveWinsSet<UInt64>, as name: SharedSet) {
+    add(set.elements, as: name.slot)
+    tombstones += set.removed.map(name.slot)
   }
 
   /// Whether a read of this state returns `reading`.
   func reads(as reading: ReplicaReading) -> Bool {
     reading
       == ReplicaReading(
-        counter: counter, balance: balance, elements: slots.keys.count { $0.object == .set },
-        register: slots[Slot(object: .register)]?.first, keys: slots.keys.count { $0.object == .map })
+        counter: counter, balance: balance, elements: slots.entries.count { $0.key.object == .set },
+        register: slots[Slot(object: .register)]?.first, keys: slots.entries.count { $0.key.object == .map })
   }
 
   /// The slots that read differently, in ascending order.
   func slots(differingFrom other: SharedValues) -> [Slot] {
-    slots == other.slots
-      ? [] : Set(slots.keys).union(other.slots.keys).filter { slots[$0] != other.slots[$0] }.sorted()
+    guard slots != other.slots else { return [] }
+    let all = Set((slots.entries + other.slots.entries).map(\.key))
+    return all.filter { slots[$0] != other.slots[$0] }.sorted()
   }
 
   /// Such as `key 3 of the map is absent instead of 9`.
@@ -97,7 +107,8 @@ struct SharedValues: Sendable {
     if counter != other.counter { return ("the counter is \(counter) instead of \(other.counter)", nil) }
     if balance != other.balance { return ("the balance is \(balance) instead of \(other.balance)", nil) }
     if let slot = slots(differingFrom: other).first { return (words(slot, insteadOf: other), slot) }
-    return tombstones.symmetricDifference(other.tombstones).min().map {
+    guard tombstones != other.tombstones else { return nil }
+    return Set(tombstones).symmetricDifference(other.tombstones).min().map {
       ("\($0.words) \(tombstones.contains($0) ? "has an extra" : "lacks its") tombstone", $0)
     }
   }

@@ -197,6 +197,26 @@ struct ReplicaTests {
     }
   }
 
+  @Test("The number of an object is its index among all objects")
+  func numbers() {
+    #expect(SharedObject.allCases.map { Int($0.number) } == Array(SharedObject.allCases.indices))
+  }
+
+  @Test("The tombstones of the shared objects are those of all their properties")
+  func tombstones() {
+    var node = Self.node()
+    node.start()
+    let source = ReplicaSource(objects: SharedObject.allCases)
+    for number in UInt64(0)..<300 {
+      _ = Self.ask(&node, number, source.request(number: number, choices: Choices(seed: number)))
+    }
+    let objects = node.program.objects
+    let counts = Mirror(reflecting: objects).children.compactMap { ($0.value as? any CRDT)?.tombstones }
+    #expect(counts.count == SharedObject.allCases.count)
+    #expect(counts.count { $0 > 0 } >= 3)
+    #expect(objects.tombstones == counts.reduce(0, +))
+  }
+
   @Test("A message is unchanged after encoding and decoding, and truncated bytes are rejected", arguments: 0..<30)
   func codec(seed: UInt64) throws {
     var node = Self.node()
