@@ -20,10 +20,17 @@ runs:
   using: composite
   steps:
     - name: Prepare the runner
+      id: prepare
       shell: bash
       env:
         WHEEL: ${{ inputs.wheel }}
+        OUT: results/${{ inputs.name }}
       run: |
+        # The cache and the upload would follow a symlink in the checkout to any file of the runner.
+        if [ "$(realpath -m "$OUT")" != "$(realpath -ms "$OUT")" ] || [ -n "$(find "$OUT" -type l 2>/dev/null)" ]; then
+          echo "error: the path $OUT has or contains a symlink; remove it" >&2
+          exit 74
+        fi
         as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
         if ! hash skopeo umoci 2>/dev/null; then
           as_root apt-get update -qq
@@ -60,7 +67,7 @@ runs:
       with:
         path: results/${{ inputs.name }}/trials-*.jsonl
         key: ${{ steps.corpus.outputs.cache-primary-key }}
-    - if: always()
+    - if: always() && steps.prepare.outcome == 'success'
       uses: actions/upload-artifact@v4
       with:
         name: ${{ inputs.name }}

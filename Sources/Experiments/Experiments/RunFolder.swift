@@ -2,6 +2,7 @@ import FaultlineCompression
 import FaultlineLanguage
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineSystem
 import Foundation
 
 /// An earlier run, read from the files in its folder.
@@ -60,8 +61,8 @@ package struct RunFolder: Sendable {
       throw ScenarioError(at: Place(file: folder), "found a file; expected the folder of a run, with \(name)")
     }
     let path = folder.hasSuffix("/") ? folder + name : "\(folder)/\(name)"
-    if let data = FileManager.default.contents(atPath: path) { return (path, Array(data)) }
-    guard let data = FileManager.default.contents(atPath: path + ".gz") else {
+    if let data = ConfinedPath(name, below: folder).contents() { return (path, Array(data)) }
+    guard let data = ConfinedPath(name + ".gz", below: folder).contents() else {
       throw ScenarioError(
         at: Place(file: folder), "found no \(name); expected the folder of a run, with \(name) or \(name).gz")
     }

@@ -1,4 +1,5 @@
 import FaultlineCompression
+import FaultlineSystem
 import Foundation
 
 /// Stores the files of each run in `<root>/<scenario>/<seed>-<digest8>/`, either completely or not at all.
@@ -125,9 +126,9 @@ package struct RunStore: Sendable {
 
   private func makeFolder(_ path: String) throws(WriteError) {
     do {
-      try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+      try ConfinedPath(path).createDirectory()
     } catch {
-      throw failure(path, "cannot make the folder")
+      throw WriteError(path: path, reason: "cannot make the folder: \(error)")
     }
   }
 

@@ -61,16 +61,18 @@ package struct Markup: ExpressibleByStringInterpolation {
       case "'": text += "&#39;"
       // HTML does not allow control characters, and they must not reach a terminal that a drawing is written to.
       case "\u{0}"..."\u{8}", "\u{B}", "\u{C}", "\u{E}"..."\u{1F}", "\u{7F}"..."\u{9F}": text += "\u{FFFD}"
+      // SVG is XML, which does not allow these.
+      case "\u{FFFE}", "\u{FFFF}": text += "\u{FFFD}"
       default: text.unicodeScalars.append(character)
       }
     }
     return text
   }
 
-  /// 0xC2 is the first byte of U+0080 to U+009F.
+  /// 0xC2 is the first byte of U+0080 to U+009F, and 0xEF that of U+FFFE and U+FFFF.
   private static func mayNeedEscape(_ byte: UInt8) -> Bool {
     switch byte {
-    case 0..<0x20, 0x7F, 0xC2, UInt8(ascii: "&"), UInt8(ascii: "<"), UInt8(ascii: ">"), UInt8(ascii: "\""),
+    case 0..<0x20, 0x7F, 0xC2, 0xEF, UInt8(ascii: "&"), UInt8(ascii: "<"), UInt8(ascii: ">"), UInt8(ascii: "\""),
       UInt8(ascii: "'"):
       true
     default: false

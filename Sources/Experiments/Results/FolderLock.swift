@@ -1,3 +1,4 @@
+import FaultlineSystem
 import Foundation
 
 /// Ensures that only one sweep at a time writes into a folder. The system releases the lock when the process ends,
@@ -8,9 +9,9 @@ package final class FolderLock {
   /// - Parameter folder: created if it is missing.
   package init(_ folder: String) throws(ResultError) {
     do {
-      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+      try ConfinedPath(folder).createDirectory()
     } catch {
-      throw .inputOutput(path: folder, "cannot make the folder")
+      throw .inputOutput(path: folder, "cannot make the folder: \(error)")
     }
     descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { throw .inputOutput(path: folder, String(cString: strerror(errno))) }

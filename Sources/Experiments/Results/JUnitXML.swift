@@ -1,5 +1,6 @@
 import FaultlineOutcomes
 import FaultlineReports
+import FaultlineSystem
 
 /// Results as JUnit XML, which CI servers display: one suite for each scenario, or for each point of a grid, and one
 /// test case for each seed. Violations and nondeterminism are failures; crashes, hangs and exhausted memory are errors;
@@ -104,7 +105,8 @@ package struct JUnitXML {
   /// Escapes text for attributes and elements. Characters that XML 1.0 does not allow become U+FFFD.
   private static func escaped(_ text: String) -> String {
     var result = ""
-    for scalar in text.unicodeScalars {
+    // With this marker, a program could make the CI server publish any file.
+    for scalar in text.replacingBytes(of: "[[ATTACHMENT|", with: "[[ATTACHMENT |").unicodeScalars {
       switch scalar {
       case "&": result += "&amp;"
       case "<": result += "&lt;"

@@ -1,4 +1,5 @@
 import FaultlineSQL
+import FaultlineSystem
 import Foundation
 
 extension ResultSet {
@@ -16,9 +17,9 @@ extension ResultSet {
     var parts: [ResultSet] = []
     for folder in folders { parts.append(try open(folder)) }
     do {
-      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+      try ConfinedPath(folder).createDirectory()
     } catch {
-      throw .inputOutput(path: folder, "cannot make the folder")
+      throw .inputOutput(path: folder, "cannot make the folder: \(error)")
     }
     let partial = "\(folder)/.\(fileName).\(getpid()).partial"
     try? FileManager.default.removeItem(atPath: partial)

@@ -1,4 +1,5 @@
 import FaultlineSQL
+import FaultlineSystem
 import Foundation
 
 /// The results of a sweep: `DIR/results.sqlite`.
@@ -33,9 +34,9 @@ package struct ResultSet: Sendable {
   /// Opens the result set in a folder, or creates it if there is none yet.
   package static func openOrCreate(_ folder: String) throws(ResultError) -> ResultSet {
     do {
-      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+      try ConfinedPath(folder).createDirectory()
     } catch {
-      throw .inputOutput(path: folder, "cannot make the folder: \(String(cString: strerror(errno)))")
+      throw .inputOutput(path: folder, "cannot make the folder: \(error)")
     }
     let set = ResultSet(folder: folder, file: try connect(path(in: folder), readOnly: false))
     // A full disk or a kill before the first transaction leaves an empty file, which SQLite takes for a new database.
@@ -65,6 +66,9 @@ package struct ResultSet: Sendable {
   }
 
   static func connect(_ path: String, readOnly: Bool) throws(ResultError) -> DatabaseFile {
+    for suffix in ["", "-journal", "-wal", "-shm"] {
+      do { try ConfinedPath(path + suffix).rejectSymlinks() } catch { throw .inputOutput(path: path, "\(error)") }
+    }
     // A sweep that was killed may have left a journal. Rolling it back requires write access.
     let readOnly = readOnly && !FileManager.default.fileExists(atPath: path + "-journal")
     do {

@@ -7,6 +7,7 @@ import FaultlineOutcomes
 import FaultlineRecordings
 import FaultlineResults
 import FaultlineSearch
+import FaultlineSystem
 
 /// An error that ends the command with a message and an exit code.
 package struct CommandError: Error, CustomStringConvertible {
@@ -36,6 +37,7 @@ extension ExitCode {
     case let error as CommandError: code = error.code
     case is ScenarioError, ResultError.bad, ObservabilityError.badInput: code = .badInput
     case is RunStore.WriteError, ResultError.inputOutput, ObservabilityError.inputOutput: code = .inputOutput
+    case is ConfinedPath.Failure: code = .inputOutput
     case ObservabilityError.missingTool: code = .missingTool
     case let error as Playback.Divergence:
       code = error.version == Version.current ? ExitCode(Verdict.nondeterminism.exitCode) : .badInput

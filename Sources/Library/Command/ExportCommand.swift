@@ -180,15 +180,14 @@ package struct ExportCommand: ParsableCommand, Sendable {
     // The files get their names only after all of them are complete.
     defer { for name in handles.keys { try? FileManager.default.removeItem(atPath: partial(name)) } }
     do {
-      try FileManager.default.createDirectory(atPath: csv, withIntermediateDirectories: true)
+      try ConfinedPath(csv).createDirectory()
     } catch {
-      throw CommandError(.inputOutput, "\(csv): cannot make the folder")
+      throw CommandError(.inputOutput, "\(csv): cannot make the folder: \(error)")
     }
     try results.export { name, bytes throws(ResultError) in
       do {
         if handles[name] == nil {
-          try Data().write(to: URL(fileURLWithPath: partial(name)))
-          handles[name] = try FileHandle(forWritingTo: URL(fileURLWithPath: partial(name)))
+          handles[name] = try ConfinedPath(partial(name)).open(O_WRONLY | O_CREAT | O_TRUNC)
         }
         try handles[name]?.write(contentsOf: Data(bytes))
       } catch {

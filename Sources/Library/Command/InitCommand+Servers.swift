@@ -69,7 +69,7 @@ extension InitCommand {
       // A folder is probably that of the data, which has to be on the node's disk.
       guard case let path = absolutePath(word, in: ""), CommandWords.exists(path), !CommandWords.exists(path + "/.")
       else { continue }
-      words[index] = path.isWithin(folder) ? "/scenario" + path.dropFirst(folder.count) : path
+      words[index] = path.isWithin(folder) ? "/scenario/" + relativePath(path, from: folder) : path
       if !path.isWithin(folder), MachineImage.canMount(at: path) { mounts.append(Spelling.quoted(path)) }
     }
     return line(words) + (mounts.isEmpty ? [] : ["mounts: \(Spelling.list(mounts))"])

@@ -1,3 +1,4 @@
+import FaultlineSystem
 import Foundation
 
 /// How the program was started. Users copy the commands that it prints, so these must work in the same place.
@@ -22,7 +23,7 @@ package enum Invocation {
         (97...122).contains(byte) || (65...90).contains(byte) || (48...57).contains(byte)
           || "-_./=:,@%+".utf8.contains(byte)
       }
-      return isPlain && !word.isEmpty ? word : "'\(word.replacing("'", with: "'\\''"))'"
+      return isPlain && !word.isEmpty ? word : "'\(word.replacingBytes(of: "'", with: "'\\''"))'"
     }.joined(separator: " ")
   }
 }

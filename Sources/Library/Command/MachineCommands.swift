@@ -90,7 +90,7 @@ struct ShellCommand: ParsableCommand {
   {
     while true {
       let (output, errors) = session.takeOutput()
-      try Terminal.write(output)
+      try Terminal.write(raw: output)
       try FileHandle.standardError.write(contentsOf: errors)
       if let end = session.end { return end }
       if session.waitsForInput {

@@ -1,8 +1,9 @@
+import FaultlineSystem
 import Foundation
 
-/// Writes to a path that the user gave.
+/// Writes output files. `ConfinedPath` decides which symlinks are followed.
 package enum OutputFile {
-  /// Replaces a regular file atomically and follows symbolic links. Devices and pipes are written to directly.
+  /// Replaces a regular file atomically. Devices and pipes are written to directly.
   ///
   /// - Parameters:
   ///   - makesFolder: whether its folder is created if it is missing.
@@ -11,6 +12,7 @@ package enum OutputFile {
   package static func write(
     _ bytes: some Sequence<UInt8>, to path: String, makesFolder: Bool = false, what: String = "file"
   ) throws {
+    try ConfinedPath(path).rejectSymlinks()
     if makesFolder { makeFolder(of: path) }
     do { try replace(path, with: Data(bytes)) } catch { throw unwritable(path, what) }
   }
@@ -36,6 +38,7 @@ package enum OutputFile {
   ///
   /// - Parameter makesFolder: whether its folder is created if it is missing.
   package static func prepare(_ path: String, makesFolder: Bool = true) throws {
+    try ConfinedPath(path).rejectSymlinks()
     if makesFolder { makeFolder(of: path) }
     let folder = URL(fileURLWithPath: path).deletingLastPathComponent().path
     guard FileManager.default.isWritableFile(atPath: folder), !ScenarioFiles.isFolder(path) else {

@@ -82,7 +82,7 @@ struct ReportCommand: ParsableCommand {
       bytes = RunPage(record, compressed: Gzip.compressed).bytes
     }
     guard let file = out ?? (text || svg != nil ? nil : "\(path)/\(DrawnRun.name)") else {
-      return try Terminal.write(bytes)
+      return try Terminal.print(String(decoding: bytes, as: UTF8.self))
     }
     try write(bytes, to: file)
   }

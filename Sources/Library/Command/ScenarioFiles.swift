@@ -19,7 +19,7 @@ extension Scenario {
   func tellNotes(_ path: String) { Self.tell(cluster.program.processes?.notes ?? [], path) }
 
   private static func tell(_ notes: [String], _ path: String) {
-    for note in notes.map({ "warning: \(path): \($0)\n" }) {
+    for note in notes.map({ "warning: \(path): \($0.singleLine)\n" }) {
       if Self.toldNotes.withLock({ $0.insert(note).inserted }) { Terminal.tell(note) }
     }
   }
@@ -27,7 +27,7 @@ extension Scenario {
   /// - Throws: `CommandError` with the code 69 if this machine lacks something that the scenario needs.
   func requireMachine(_ path: String) throws {
     tellNotes(path)
-    if let obstacle { throw CommandError(.missingTool, "\(path): \(obstacle)") }
+    if let obstacle { throw CommandError(.missingTool, "\(path): \(obstacle.singleLine)") }
     Self.tell(cluster.program.processes?.imageNotes ?? [], path)
   }
 }

@@ -47,6 +47,8 @@ struct Slurm {
   /// Returns the identifier of the job. The tasks of the job that is named `array` have a log each.
   func submit(_ name: String, _ script: String, _ words: [String]) throws -> String {
     let path = "\(office)/\(name).sh"
+    // Slurm opens the logs.
+    try ConfinedPath(office).rejectSymlinksRecursively()
     try OutputFile.write(script.utf8, to: path)
     let log = name == "array" ? "%a.log" : "\(name).log"
     let own = [

@@ -96,6 +96,7 @@ struct SlurmSweep {
 
   /// Stores the division into parts. Throws if the folder has other parts, because seeds would then be run twice.
   private func keepPlan(_ count: Int) throws {
+    try ConfinedPath(folder).rejectSymlinksRecursively()
     let path = "\(office)/plan"
     let plan = ([Version.build, "\(count)"] + command.taskArguments).joined(separator: "\n") + "\n"
     if let found = FileManager.default.contents(atPath: path), found != Data(plan.utf8) {
@@ -104,7 +105,7 @@ struct SlurmSweep {
         "holds the parts of another sweep; give this one another folder with --out, or remove \(folder)/parts and \(office)"
       )
     }
-    try FileManager.default.createDirectory(atPath: "\(folder)/parts", withIntermediateDirectories: true)
+    try ConfinedPath("\(folder)/parts").createDirectory()
     try OutputFile.write(plan.utf8, to: path)
   }
 

@@ -21,12 +21,17 @@ package enum Terminal {
 
   /// Prints text with escape codes. Names and details in it must already be free of control characters, as in all text
   /// made with a `TerminalStyle`.
-  package static func print(styled text: String) throws { try write(Array(text.utf8)) }
+  package static func print(styled text: String) throws {
+    try write(raw: Array(WorkflowCommands.escaped(inText: text).utf8))
+  }
 
-  /// Writes bytes unchanged, for programs.
+  /// Writes JSON for programs.
+  package static func write(_ json: [UInt8]) throws { try write(raw: WorkflowCommands.escaped(inJSON: json)) }
+
+  /// Writes bytes unchanged.
   ///
   /// - Throws: `CommandError` if standard output is closed or full.
-  package static func write(_ bytes: [UInt8]) throws {
+  package static func write(raw bytes: [UInt8]) throws {
     do {
       try FileHandle.standardOutput.write(contentsOf: Data(bytes))
     } catch {
@@ -37,7 +42,9 @@ package enum Terminal {
   package static func tell(_ text: String) { tell(styled: text.harmless) }
 
   /// Writes to standard error, with the same requirements as `print(styled:)`.
-  package static func tell(styled text: String) { try? FileHandle.standardError.write(contentsOf: Data(text.utf8)) }
+  package static func tell(styled text: String) {
+    try? FileHandle.standardError.write(contentsOf: Data(WorkflowCommands.escaped(inText: text).utf8))
+  }
 
   /// Prints an error message.
   package static func complain(_ message: String) { tell("error: \(message)\n") }

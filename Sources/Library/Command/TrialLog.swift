@@ -3,6 +3,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineSearch
+import FaultlineSystem
 import Foundation
 
 /// The results of the runs of `crashes` or `hunt` in a folder: a file of JSON lines for each part.
@@ -84,7 +85,7 @@ final class TrialLog {
   }
 
   private static func read(_ path: String) -> [Row] {
-    let lines = FileManager.default.contents(atPath: path)?.split(separator: UInt8(ascii: "\n")) ?? []
+    let lines = ConfinedPath(path).contents()?.split(separator: UInt8(ascii: "\n")) ?? []
     let decoder = JSONDecoder()
     return lines.compactMap { line in
       guard let last = line.lastIndex(of: UInt8(ascii: ",")), line[last...] == ending(of: line[..<last]) else {
@@ -112,8 +113,7 @@ final class TrialLog {
     rows[row.trial] = row
     own.append(row)
     do {
-      let file = try FileHandle(forWritingTo: URL(fileURLWithPath: path))
-      try file.seekToEnd()
+      let file = try ConfinedPath(path).open(O_WRONLY | O_APPEND)
       try file.write(contentsOf: Self.line(row))
       try file.close()
     } catch {

@@ -1,5 +1,6 @@
 import FaultlineExperiments
 import FaultlineReports
+import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
@@ -17,26 +18,25 @@ package final class GrowingOutput {
     let usual = "\(store.root)/\(scenario)/\(seed)-unfinished"
     // Another process may be running the same seed.
     var folder = usual
-    var opened = Self.open(in: folder)
+    var opened = try? Self.open(in: folder)
     if opened == nil {
       folder += "-\(getpid())"
-      opened = Self.open(in: folder)
+      do { opened = try Self.open(in: folder) } catch {
+        throw RunStore.WriteError(path: folder, reason: "cannot write there: \(error)")
+      }
     }
-    guard let file = opened else {
-      throw RunStore.WriteError(path: folder, reason: "cannot write there: \(String(cString: strerror(errno)))")
-    }
+    guard let file = opened else { throw RunStore.WriteError(path: folder, reason: "cannot lock the output file") }
     self.folder = folder
     self.file = file
     self.processes = processes
     path = "\(folder)/\(OutputLog.name)"
   }
 
-  /// Returns nil if the file cannot be created, or is in use.
-  private static func open(in folder: String) -> FileHandle? {
-    try? FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    let descriptor = Foundation.open("\(folder)/\(OutputLog.name)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o666)
-    guard descriptor >= 0 else { return nil }
-    let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+  /// Returns nil if the file is in use.
+  private static func open(in folder: String) throws(ConfinedPath.Failure) -> FileHandle? {
+    try ConfinedPath(folder).createDirectory()
+    let file = try ConfinedPath("\(folder)/\(OutputLog.name)").open(O_WRONLY | O_CREAT)
+    let descriptor = file.fileDescriptor
     return lockf(descriptor, F_TLOCK, 0) == 0 && ftruncate(descriptor, 0) == 0 ? file : nil
   }
 

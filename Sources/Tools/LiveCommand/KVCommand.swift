@@ -57,7 +57,7 @@ struct KVCommand: ParsableCommand {
       guard let value = try await cluster.client().get(Array(key.utf8), consistency) else {
         throw CommandError(.failure, "\(key) is absent")
       }
-      try Terminal.write(value + "\n".utf8)
+      try Terminal.write(raw: value + "\n".utf8)
     }
   }
 
@@ -98,7 +98,7 @@ struct KVCommand: ParsableCommand {
       var after: [UInt8]?
       repeat {
         let page = try await client.scan(prefix: Array(prefix.utf8), after: after, limit: 10_000)
-        try Terminal.write(page.pairs.flatMap { [$0.key, [9], $0.value, [10]].joined() })
+        try Terminal.write(raw: page.pairs.flatMap { [$0.key, [9], $0.value, [10]].joined() })
         after = page.hasMore ? page.pairs.last?.key : nil
       } while after != nil
     }
