@@ -242,7 +242,7 @@ let allTests: [Target] = [
   tests("Programs/Programs", "TestSupport"),
   tests("Programs/Checkers", "TestSupport", simulates: true),
   tests("Experiments/Scenarios", "TestSupport"),
-  tests("Experiments/Experiments", "TestSupport Search Reports"),
+  tests("Experiments/Experiments", "TestSupport Search Reports Results"),
   tests("Experiments/Telemetry", "TestSupport Observability"),
   tests("Experiments/Reports", "Reports"),
   tests("Experiments/Pages", "Pages Mutants"),

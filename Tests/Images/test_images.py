@@ -163,3 +163,38 @@ def test_a_missing_image_without_a_network_gets_one_sentence(tmp_path):
 def test_a_full_cache_gets_one_sentence(tmp_path, musl):
     small = 'mount -t tmpfs -o size=200k none "$FAULTLINE_CACHE" && exec "$@"'
     assert "is full" in refusal("unshare", "--mount", "sh", "-c", small, "sh", *scenario(tmp_path, {"image": "musl.tar"}))
+
+
+def layout(folder, layers, declared):
+    """An OCI layout whose configuration has the digests of the `declared` layers."""
+    (folder / "blobs/sha256").mkdir(parents=True)
+
+    def blob(data, kind):
+        digest = hashlib.sha256(data).hexdigest()
+        (folder / "blobs/sha256" / digest).write_bytes(data)
+        return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": f"sha256:{digest}", "size": len(data)}
+
+    digests = ["sha256:" + hashlib.sha256(layer).hexdigest() for layer in declared]
+    configuration = {"architecture": "amd64", "os": "linux", "config": SETTINGS, "rootfs": {"type": "layers", "diff_ids": digests}}
+    manifest = {"schemaVersion": 2, "config": blob(json.dumps(configuration).encode(), "config.v1+json"), "layers": [blob(layer, "layer.v1.tar") for layer in layers]}
+    (folder / "index.json").write_text(json.dumps({"schemaVersion": 2, "manifests": [blob(json.dumps(manifest).encode(), "manifest.v1+json")]}))
+    (folder / "oci-layout").write_text('{"imageLayoutVersion": "1.0.0"}')
+
+
+@pytest.mark.parametrize("order", ["a", "abb", "ba", "aa"])
+def test_other_layers_than_declared_are_rejected_even_if_the_genuine_image_is_cached(tmp_path, order):
+    layers = {name: tar({name: order.encode()}) for name in "ab"}
+    layout(tmp_path / "forged", [layers[name] for name in order], layers.values())
+    layout(tmp_path / "genuine", layers.values(), layers.values())
+    for image, words in ("forged", "cannot use the image"), ("genuine", "has no program"), ("forged", "cannot use the image"):
+        assert words in refusal(*scenario(tmp_path, {"image": f"./{image}"}))
+
+
+def test_symlinks_in_a_layout_or_its_archive_are_rejected(tmp_path):
+    layers = [tar({"a": b""})]
+    layout(tmp_path / "image", layers, layers)
+    (tmp_path / "image/blobs").rename(tmp_path / "elsewhere")
+    (tmp_path / "image/blobs").symlink_to(tmp_path / "elsewhere")
+    succeed("tar", "-cf", tmp_path / "image.tar", "-C", tmp_path / "image", ".")
+    assert "is a symlink" in refusal(*scenario(tmp_path, {"image": "./image"}))
+    assert "contains a link" in refusal(*scenario(tmp_path, {"image": "image.tar"}))

@@ -16,8 +16,7 @@ package struct DataText {
   /// - Throws: if it is no regular file, is too large, is not UTF-8, or has another digest.
   package init(_ fields: FieldReader) throws(ScenarioError) {
     let field = try fields.required("file")
-    let name = try field.text("the path of a file")
-    shownPath = name.hasPrefix("/") ? name : field.value.place.folder + name
+    shownPath = try field.inputPath("the path of a file")
     var status = stat()
     guard stat(shownPath, &status) == 0 else {
       throw field.error("\(shownPath): cannot open the file: \(String(cString: strerror(errno)))")
@@ -25,6 +24,8 @@ package struct DataText {
     guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Self.mostBytes,
       let data = FileManager.default.contents(atPath: shownPath), let text = String(validating: data, as: UTF8.self)
     else { throw field.error("\(shownPath): cannot read the file; expected text in UTF-8, of at most 256 MiB") }
+    // Derived scenarios name this file too, and need the grant.
+    _ = try field.hostPath()
     var digest = Digest()
     digest.fold(bytes: Array(data))
     file = DataFile(path: absolutePath(shownPath, in: ""), digest: String(digest.hexadecimal.prefix(16)))

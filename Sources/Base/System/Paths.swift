@@ -46,9 +46,13 @@ package enum CommandWords {
 }
 
 extension Format<[String]> {
-  /// A program that exists, and its arguments.
+  /// A program on the host and its arguments. It may run outside of the sandbox.
   package static let command = Format(
     read: { field throws(ScenarioError) in
+      guard TrustBoundary.current.trusts(field.value.place), TrustBoundary.current.privileges == nil else {
+        throw field.error(
+          "untrusted input cannot run a command outside of the sandbox; expected the program 'server'")
+      }
       let expected = "a program and its arguments, such as [./node, --verbose]"
       var words: [String] = []
       for element in try field.list(expected) { words.append(try element.text("a text")) }
@@ -67,11 +71,14 @@ extension Format<[String]> {
 
 /// A scenario in canonical form, with the paths of its data files and of its policy as a file in `folder` has them.
 package func withPortablePaths(_ yaml: String, in folder: String) -> String {
-  yaml.replacing(/\{file: "([^"\\]*)"/) { "{file: \"\(relativePath(String($0.1), from: folder))\"" }
-    .replacing(/policy: \{command: \["([^\]\\]*)"\]/) { match in
-      let words = CommandWords.portable(match.1.components(separatedBy: "\", \""), in: folder)
-      return "policy: {command: " + Format.command.write(words)
-    }
+  // The last alternative skips all other strings, whose content may look like one of the keys.
+  let pattern = /\{file: "([^"\\]*)"|policy: \{command: \["([^\]\\]*)"\]|"(?:[^"\\]|\\.)*+"/
+  return yaml.replacing(pattern.matchingSemantics(.unicodeScalar)) { match -> String in
+    if let path = match.1 { return "{file: " + Spelling.quoted(relativePath(String(path), from: folder)) }
+    guard let command = match.2 else { return String(match.0) }
+    let words = CommandWords.portable(command.components(separatedBy: "\", \""), in: folder)
+    return "policy: {command: " + Format.command.write(words)
+  }
 }
 
 /// The path that leads from a folder to a file. Both may be relative to the working folder.
@@ -110,6 +117,12 @@ package func imageSource(_ text: String, in folder: String) -> String {
   return isPath ? absolutePath(text, in: folder) : text
 }
 
+/// The file or directory of an image on the host; nil for a reference. An OCI layout can have several images: `layout:tag`.
+package func imagePath(of source: String) -> String? {
+  guard source.utf8.first == UInt8(ascii: "/") else { return nil }
+  return CommandWords.exists(source) ? source : String(source.unicodeScalars.prefix { $0 != ":" })
+}
+
 extension String {
   /// The names in a path. It is split as bytes, because a slash can be a part of a larger character.
   package var pathParts: [String] {
@@ -117,5 +130,7 @@ extension String {
   }
 
   /// Whether this path is that of the folder, or of something in it.
-  package func isWithin(_ folder: String) -> Bool { self == folder || utf8.starts(with: (folder + "/").utf8) }
+  package func isWithin(_ folder: String) -> Bool {
+    self == folder || utf8.starts(with: (folder == "/" ? folder : folder + "/").utf8)
+  }
 }

@@ -2,6 +2,7 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineStorage
+import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorld
 
@@ -73,6 +74,14 @@ extension Scenario {
     Key(
       "images", Format<[String: String]>.texts.schema,
       "With `compose`: other images, by the name of a service or of its image.")
+    Key(
+      "privileges", Privileges.schema,
+      "Marks the file as untrusted, and lists the host paths that it may read: `{read: [.]}`. Files that are derived from a Compose file have it."
+    ).page("compose.md#untrusted-projects")
+    Key(
+      "variables", Secrets.keys.schema,
+      "Where the values of references such as `${env:TOKEN}` are read from. Faultline writes it instead of the values."
+    ).page("compose.md#secrets")
     Key("description", \.description, .text, "What the scenario tests. Reports include this text.").written {
       !$0.description.isEmpty
     }

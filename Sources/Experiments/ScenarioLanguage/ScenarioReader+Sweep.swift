@@ -1,5 +1,6 @@
 import FaultlineLanguage
 import FaultlineScenarios
+import FaultlineSystem
 
 extension ScenarioReader {
   /// Reads the section, and the scenario of every point of its grid, so that errors are found before anything runs.
@@ -52,6 +53,13 @@ extension ScenarioReader {
         throw ScenarioError(
           at: entry.place, "\(field.name): \(quoted(entry.key)) is the same at every point of a sweep")
       }
+      // The printed command has `--set KEY=VALUE`, which must not mean more than what is checked here.
+      let changesMeaning = entry.key.utf8.contains(UInt8(ascii: "=")) || entry.key == Privileges.grantKey
+      if changesMeaning, !TrustBoundary.current.trusts(entry.place) {
+        throw ScenarioError(
+          at: entry.place,
+          "\(field.name): found \(quoted(entry.key)); expected a key that is no grant and has no '='")
+      }
       let alternatives = Field(name: "\(field.name).\(entry.key)", keyPlace: entry.place, value: entry.value)
       let trees = try alternatives.oneOrMore("at least one alternative").map(\.value)
       guard case .list = entry.value.content else {
@@ -71,6 +79,13 @@ extension ScenarioReader {
     return variations
   }
 
+  /// A sweep prints commands with its alternatives as `--set` options, in which paths are grants and relative to the working
+  /// directory. An untrusted alternative is therefore checked with its paths relative to that directory.
+  private static func asSetting(_ alternative: Tree) throws(ScenarioError) -> Tree {
+    guard !TrustBoundary.current.trusts(alternative.place) else { return alternative }
+    return try YAMLTree.read(text: Spelling.flow(alternative), file: "<sweep.vary>") ?? alternative
+  }
+
   private static func readPoints(
     _ variations: [Variation], of tree: Tree, _ takePoint: (Scenario) -> Void
   ) throws(ScenarioError) {
@@ -83,7 +98,7 @@ extension ScenarioReader {
       for point in points {
         for alternative in variation.alternatives {
           var tree = point.tree
-          try tree.set(variation.key, at: variation.place, to: alternative)
+          try tree.set(variation.key, at: variation.place, to: asSetting(alternative))
           next.append((tree, point.settings + ["\(variation.key)=\(Spelling.flow(alternative))"]))
         }
       }

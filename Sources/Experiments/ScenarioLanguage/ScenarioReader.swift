@@ -2,19 +2,24 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineStorage
+import FaultlineSystem
 import FaultlineWorld
 
 /// Parses and validates scenarios, and fills in all defaults. Only the first problem is reported. Unknown keys come
 /// before missing ones. Then follow the sections in the order cluster, measures, workload, network, disks, clocks, faults,
 /// expectations, because later sections refer to hosts that earlier ones define.
 package enum ScenarioReader {
-  /// Reads a scenario from a file. The parameters are those of `read(text:file:settings:takePoint:guest:)`.
+  /// Reads a scenario from a file. The parameters are those of `read(text:file:settings:takePoint:guest:)`,
+  /// but the settings come from the user, and can grant privileges.
   ///
   /// - Throws: the first problem with the file, which may be that it cannot be read.
   package static func read(
     path: String, settings: [(key: String, value: String)] = [], takePoint: (Scenario) -> Void = { _ in }
   ) throws(ScenarioError) -> Scenario {
-    try read(checked: SourceText.read(path: path), file: path, settings, takePoint)
+    try TrustBoundary.enclose { () throws(ScenarioError) in
+      TrustBoundary.current.trust(source: Tree.settingSource)
+      return try read(checked: SourceText.read(path: path), file: path, settings, takePoint)
+    }
   }
 
   /// - Parameters:
@@ -30,9 +35,9 @@ package enum ScenarioReader {
     takePoint: (Scenario) -> Void = { _ in },
     guest: (any ProgramSettings.Type)? = nil
   ) throws(ScenarioError) -> Scenario {
-    try read(
-      checked: SourceText.checked(bytes: text.utf8, file: file), file: file, settings, takePoint,
-      guest)
+    try TrustBoundary.enclose { () throws(ScenarioError) in
+      try read(checked: SourceText.checked(bytes: text.utf8, file: file), file: file, settings, takePoint, guest)
+    }
   }
 
   private static func read(
@@ -43,7 +48,10 @@ package enum ScenarioReader {
       throw ScenarioError(
         at: Place(file: file), "the file is empty; expected a scenario, which begins with 'faultline: 1'")
     }
+    try tree.admit(isNamedByUser: true)
+    if TrustBoundary.current.trusts(tree.place) { TrustBoundary.current.trust(source: Tree.settingSource) }
     if !tree.isCompose { try tree.extend() }
+    try tree.applyGrants(settings)
     for setting in try tree.importCompose(settings) { try tree.set(setting.key, to: setting.value) }
     var known = KnownFaults()
     return try scenario(tree, &known, takePoint, guest)
@@ -55,7 +63,7 @@ package enum ScenarioReader {
   ) throws(ScenarioError) -> Scenario {
     try refuseOtherVersion(tree)
     let fields = try FieldReader(tree, name: "", keys: Scenario.keys.names, later: Grammar.laterTop)
-    if let field = fields.optional("extends") ?? fields.optional("compose") {
+    if let field = fields.optional("extends") ?? fields.optional("compose") ?? fields.optional("privileges") {
       throw field.keyError("only the file itself can have this key")
     }
     if let field = fields.optional("images") { throw field.keyError("expected `compose` beside it") }
@@ -114,7 +122,22 @@ package enum ScenarioReader {
       identity: scenario.identity != nil)
     try refuseAbsentKinds(scenario.expectations, scenario.faults, expect)
     scenario.sweep = try sweep(fields.optional("sweep"), of: tree, takePoint)
+    try confine(&scenario.cluster.program, fields)
     return scenario
+  }
+
+  /// Gives the program its privileges and secrets. This comes last, when all of the user's grants are known.
+  private static func confine(_ program: inout Scenario.ProgramChoice, _ fields: FieldReader) throws(ScenarioError)
+  {
+    let variables = fields.optional("variables")
+    guard TrustBoundary.current.privileges != nil || variables != nil else { return }
+    guard var settings = program.settings as? any ProgramSettings & SandboxedSettings else {
+      throw try fields.required("cluster").error(
+        "found the program '\(program.name)'; expected 'server' with a Compose file, `privileges` or `variables`")
+    }
+    if let variables { settings.secrets = try Secrets(reading: variables) }
+    settings.privileges = TrustBoundary.current.privileges
+    program.settings = settings
   }
 
   private static func check(_ faults: [PlannedFault], _ list: Field, for processes: any ProcessSettings)

@@ -10,7 +10,7 @@ extension ScenarioWriter {
   ///   - comments: comment lines for the beginning of the file, without `#`.
   ///   - folder: where the file will be, if its paths are to be relative to that folder.
   package static func brief(_ scenario: Scenario, comments: [String] = [], in folder: String? = nil) -> String {
-    let head = comments.map { $0.isEmpty ? "#\n" : "# \($0)\n" }.joined()
+    let head = comments.map(commentLine).joined()
     var portable = scenario
     if let folder, let settings = scenario.cluster.program.processes {
       portable.cluster.program.settings = settings.portable(in: folder)
@@ -30,6 +30,15 @@ extension ScenarioWriter {
       return head + full
     }
     return text
+  }
+
+  /// Comments quote programs. A line break would end the comment, and other characters could make the file unreadable.
+  private static func commentLine(_ text: String) -> String {
+    let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
+      if scalar.properties.isWhitespace { return " " }
+      return SourceText.isText(scalar) && scalar.properties.generalCategory != .format ? scalar : "\u{FFFD}"
+    }
+    return text.isEmpty ? "#\n" : "# \(String(String.UnicodeScalarView(scalars)))\n"
   }
 
   private static func bare(_ scenario: Scenario) -> String {

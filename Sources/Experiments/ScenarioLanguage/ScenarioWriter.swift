@@ -1,6 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineSystem
 import FaultlineWorld
 
 /// Writes scenarios as canonical YAML, with all defaults, a fixed order of keys, and one format for each quantity.
@@ -12,6 +13,10 @@ package enum ScenarioWriter {
   static func yaml(_ scenario: Scenario, isBrief: Bool) -> String {
     var lines = Lines(hosts: scenario.hosts, isBrief: isBrief)
     lines.add("faultline", "1")
+    if let settings = scenario.cluster.program.settings as? any SandboxedSettings {
+      if let privileges = settings.privileges { lines.add("privileges", privileges.written) }
+      if let variables = settings.secrets.written { lines.add("variables", variables) }
+    }
     for (key, value) in Scenario.keys.write(scenario) where key != "resources" { lines.add(key, value) }
     lines.cluster(scenario.cluster)
     lines.network(scenario.network)

@@ -99,7 +99,7 @@ package enum SourceText {
   }
 
   /// Whether YAML allows the character. The private ones that `YAMLTree` uses as placeholders are excluded.
-  private static func isText(_ scalar: Unicode.Scalar) -> Bool {
+  static func isText(_ scalar: Unicode.Scalar) -> Bool {
     switch scalar.value {
     case 0x09, 0x0A, 0x0D, 0x20...0x7E, 0x85, 0xA0...0xD7FF, 0xE000...0xFEFE, 0xFF00...0xFFFD: true
     case 0x10000..<0x10FFF0: true

@@ -1,4 +1,5 @@
 import FaultlineLanguage
+import FaultlineSystem
 
 extension Tree {
   private static let mostBases = 8
@@ -8,14 +9,22 @@ extension Tree {
   mutating func extend(depth: Int = 0) throws(ScenarioError) {
     guard case .map(let own) = content, let entry = own.first(where: { $0.key == "extends" }) else { return }
     let field = Field(name: entry.key, keyPlace: entry.place, value: entry.value)
-    let name = try field.text("the path of another scenario")
+    let path = try field.inputPath("the path of another scenario")
     guard depth < Self.mostBases else {
       throw field.error("more than \(Self.mostBases) scenarios extend each other; expected no cycle")
     }
-    let path = name.hasPrefix("/") ? name : entry.place.folder + name
     let text: String
     do { text = try SourceText.read(path: path) } catch { throw field.error("\(error)") }
     var base = try YAMLTree.read(text: text, file: path)
+    // A Compose file is untrusted however it is named, so its keys are never inherited.
+    if base?.isCompose == true {
+      guard whole.inner("compose") == nil else {
+        throw field.error("found a second Compose file; expected a scenario")
+      }
+      self = without("extends")
+      return try set("compose", at: entry.place, to: entry.value)
+    }
+    try base?.admit(isNamedByUser: TrustBoundary.current.trusts(entry.value.place))
     try base?.extend(depth: depth + 1)
     guard case .map(let inherited)? = base?.content else {
       throw field.mismatch(expected: "a file with a scenario")

@@ -1,12 +1,15 @@
 import FaultlineLanguage
 
 extension Tree {
+  /// The file name of the values that settings give.
+  static let settingSource = "--set"
+
   /// Replaces or adds the value at a path of keys. This does not check whether the keys are valid; the reader does that
   /// later, as for the keys of the file.
   ///
   /// - Throws: if the value is not YAML, or if the path leads through a value that is neither a map nor a list.
   mutating func set(_ path: String, to value: String) throws(ScenarioError) {
-    let file = "--set"
+    let file = Self.settingSource
     let width = path.unicodeScalars.count + 1
     let text = try SourceText.checked(bytes: value.utf8, file: file)
     let place = Place(file: file, column: width + 1)

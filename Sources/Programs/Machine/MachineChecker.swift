@@ -53,7 +53,7 @@ package struct MachineChecker: ProgramChecker {
         "\(host.name) wrote that a certificate is not yet valid; `clocks.start` sets the date of a run"
     }
     if let failure = host.failure {
-      let detail = "\(host.name) \(failure.detail)"
+      let detail = "\(host.name) \(host.secrets.sanitized(failure.detail))"
       switch failure.cause {
       case .program(let invariant):
         report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)

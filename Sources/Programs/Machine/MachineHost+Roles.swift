@@ -68,20 +68,21 @@ extension MachineHost {
     guard let assertion = ProgramAssertion(line) else { return false }
     statements.assertions.append(assertion)
     if listsSightings, case .awaited(let property, holds: true) = assertion {
-      observer.sightings.append(.progress(property, score: 0))
+      observer.sightings.append(.progress(secrets.sanitized(property), score: 0))
     }
     return true
   }
 
   func takeGuidance(in line: String) {
     guard listsSightings, let (name, score) = ProgramAssertion.guidance(in: line) else { return }
-    observer.sightings.append(.progress(name, score: score))
+    observer.sightings.append(.progress(secrets.sanitized(name), score: score))
   }
 
   /// Writes a remark of the host, which no verdict quotes as the output of a program.
-  func note(_ text: String) { effects.append(.output("(\(text))", isHighlighted: true)) }
+  func note(_ text: String) { effects.append(.output("(\(secrets.sanitized(text)))", isHighlighted: true)) }
 
   func log(_ line: String, isHighlighted: Bool = false) throws {
+    let line = secrets.sanitized(line)
     effects.append(.output(line, isHighlighted: isHighlighted))
     recentOutput.append(line, at: clock)
     let second = clock.nanoseconds / 1_000_000_000

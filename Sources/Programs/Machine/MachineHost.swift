@@ -4,6 +4,7 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSockets
 import FaultlineStorage
+import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorld
 
@@ -30,6 +31,7 @@ final class MachineHost: @unchecked Sendable {
   private(set) var image: MachineImage?
   let limits: MachineLimits
   // These have to be set before the first start.
+  var secrets = Secrets()
   var logsCalls = false
   var capturesPackets = false
   var listsSightings = false
@@ -341,7 +343,9 @@ final class MachineHost: @unchecked Sendable {
         if turn.readsWall { _ = context.wall }
         if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskErrorAt = clock }
         isHalted = turn.isHalted
-        for note in exchange(&observer.notes, with: []) { effects.append(.output(note, isHighlighted: true)) }
+        for note in exchange(&observer.notes, with: []) {
+          effects.append(.output(secrets.sanitized(note), isHighlighted: true))
+        }
         for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
         for token in disk?.takeSyncs(of: turn) ?? [] {
           effects.append(.replace(FileID(0), with: FolderRecord()))

@@ -10,10 +10,17 @@ package struct MachineImage: Hashable, Sendable {
   package struct Mount: Hashable, Sendable {
     let real: String
     let shown: String
+    /// Whether `.git` and env files at its top level are left out.
+    let hidesCredentials: Bool
 
-    package init(_ real: String, at shown: String) {
+    package init(_ real: String, at shown: String, hidesCredentials: Bool = false) {
       self.real = real
       self.shown = shown
+      self.hidesCredentials = hidesCredentials
+    }
+
+    fileprivate func hides(_ name: String) -> Bool {
+      hidesCredentials && (name == ".git" || name.hasPrefix(".env") || name.hasSuffix(".env"))
     }
   }
 
@@ -34,6 +41,9 @@ package struct MachineImage: Hashable, Sendable {
   private let names: [String]
   private let addresses: [UInt32]
   private let mounts: [Mount]
+  /// nil for a trusted scenario.
+  private let privileges: Privileges?
+  private let hostView: HostView
   /// It takes the place of the installed software.
   package var container: ContainerFiles?
   /// The real paths that `RunVolumes` has given to volumes, by their targets.
@@ -41,10 +51,12 @@ package struct MachineImage: Hashable, Sendable {
   package var runsTemplates = false
 
   /// - Parameter hosts: the names that programs can resolve.
-  package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount]) {
+  package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount], privileges: Privileges? = nil) {
     self.name = name
     (names, addresses) = (hosts.map(\.name), hosts.map(\.ip))
     self.mounts = mounts
+    self.privileges = privileges
+    hostView = HostView(privileges)
   }
 
   package var hosts: [(name: String, ip: UInt32)] { zip(names, addresses).map { ($0, $1) } }
@@ -90,10 +102,13 @@ package struct MachineImage: Hashable, Sendable {
     // With `..`, a path could leave its mount.
     let path = absolutePath(shown, in: "/")
     if let container, !mounts.contains(where: { path.isWithin($0.shown) }) { return container.realPath(of: shown) }
-    let mount = (mounts + (CommandWords.software + ["/etc"]).map { Mount($0, at: $0) }).first {
-      path.isWithin($0.shown)
+    guard let mount = mounts.first(where: { path.isWithin($0.shown) }) else {
+      return hostView.shows(path) ? path : nil
     }
-    return mount.map { $0.real + path.dropFirst($0.shown.count) }
+    let real = mount.real + path.dropFirst(mount.shown.count)
+    guard let privileges else { return real }
+    // The host would follow a symlink that leads nowhere inside the machine.
+    return privileges.allows(real) || resolvedPath(real).map(hostView.shows) == true ? real : nil
   }
 
   /// The real file on which this one depends. For all files of a container image, that is its record.
@@ -173,7 +188,7 @@ package struct MachineImage: Hashable, Sendable {
     }
     let manager = FileManager.default
     for (kind, path, content) in container?.entries ?? [] { add(kind, path, volumePaths[path] ?? content) }
-    for path in CommandWords.software where container == nil && manager.fileExists(atPath: path) {
+    for path in hostView.paths where container == nil && path != "/etc" && manager.fileExists(atPath: path) {
       let link = try? manager.destinationOfSymbolicLink(atPath: path)
       add(link == nil ? VT_MOUNT : VT_LINK, path, link ?? path)
     }
@@ -188,12 +203,13 @@ package struct MachineImage: Hashable, Sendable {
     add(VT_LIBRARY, VT_LIBRARY_PATH)
     for mount in mounts.sorted(by: { $0.shown < $1.shown })
     where !mounts.contains(where: { mount.shown.hasPrefix($0.shown + "/") }) {
-      guard Self.isClosedToPrograms(mount.real) else {
+      let hasHiddenEntries = mount.hidesCredentials && FileTree.names(in: mount.real).contains(where: mount.hides)
+      guard hasHiddenEntries || Self.isClosedToPrograms(mount.real) else {
         add(VT_MOUNT, mount.shown, mount.real)
         continue
       }
       add(VT_FOLDER, mount.shown)
-      for name in ((try? manager.contentsOfDirectory(atPath: mount.real)) ?? []).sorted() {
+      for name in FileTree.names(in: mount.real) where !mount.hides(name) {
         let link = try? manager.destinationOfSymbolicLink(atPath: "\(mount.real)/\(name)")
         add(link == nil ? VT_MOUNT : VT_LINK, "\(mount.shown)/\(name)", link ?? "\(mount.real)/\(name)")
       }
@@ -208,10 +224,10 @@ package struct MachineImage: Hashable, Sendable {
     for (path, target) in Self.links where isOwn(path) { add(VT_LINK, path, target) }
     for path in [Self.workingFolder, "/dev/pts", "/sys/block"] { add(VT_FOLDER, path) }
     guard container == nil else { return entries }
-    // Relative links in the real folder still lead to the right places, since it is mounted at the same depth.
-    add(VT_MOUNT, "/.etc", "/etc")
-    for name in ((try? manager.contentsOfDirectory(atPath: "/etc")) ?? []).sorted() {
-      add(VT_LINK, "/etc/\(name)", "/.etc/\(name)")
+    if hostView.shows("/etc") {
+      // Relative links in the real folder still lead to the right places, since it is mounted at the same depth.
+      add(VT_MOUNT, "/.etc", "/etc")
+      for name in FileTree.names(in: "/etc") { add(VT_LINK, "/etc/\(name)", "/.etc/\(name)") }
     }
     for path in ["/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
     return entries

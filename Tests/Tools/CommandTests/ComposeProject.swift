@@ -30,8 +30,9 @@ final class ComposeProject {
 
   func shell(_ command: String) throws { try Tool.run(["-c", command], in: folder, program: "/bin/sh") }
 
-  func faultline(_ arguments: [String]) throws -> Tool.Answer {
-    try Tool.run(arguments, in: folder, environment: ["FAULTLINE_CACHE": "\(folder)/cache"])
+  func faultline(_ arguments: [String], environment: [String: String] = [:]) throws -> Tool.Answer {
+    try Tool.run(
+      arguments, in: folder, environment: environment.merging(["FAULTLINE_CACHE": "\(folder)/cache"]) { $1 })
   }
 
   func run(_ settings: String..., file: String = "compose.yaml") throws -> Tool.Answer {

@@ -18,9 +18,9 @@ struct ComposeTests {
         peer: {<<: *base, command: sleep 99, deploy: {replicas: 2}}
         fixed: {<<: *base, command: sleep 99, networks: {default: {aliases: [peer], ipv4_address: 172.20.0.5}}}
         unused: {image: nowhere, profiles: [debug]}
-      """, files: [".env": "# A comment\nexport FIRST=one # another\n", "more.env": "C='$three\n'\nA=replaced\n"])
+      """, files: [".env": "# A comment\nexport FIRST=one # another\n", "more.env": "C='$two\n'\nA=replaced\n"])
     let answer = try project.run()
-    #expect(try project.said() == ["one one2 $three x 70:71 /srv/app /home/db app.test", "3"], "\(answer.text)")
+    #expect(try project.said() == ["one one2 $two x 70:71 /srv/app /home/db app.test", "3"], "\(answer.text)")
   }
 
   @Test("Services wait for a health check and for a job, which runs once and leaves a file in a shared volume")
@@ -49,7 +49,7 @@ struct ComposeTests {
   )
   func sharedVolume() throws {
     let project = try ComposeProject(
-      "services: {a: {image: ./root, command: /scenario/lock, volumes: ['v:/v'], scale: 2}}",
+      "services: {a: {image: ./root, command: /lock, volumes: ['v:/v'], scale: 2}}",
       files: [
         "lock.c": """
         #include <fcntl.h>
@@ -62,7 +62,7 @@ struct ComposeTests {
         }
         """
       ])
-    try project.shell("cc -static -o lock lock.c")
+    try project.shell("cc -static -o root/lock lock.c")
     #expect(try project.run().status == 0 && project.said() == ["in", "out", "in", "out"])
   }
 
@@ -71,11 +71,11 @@ struct ComposeTests {
     let project = try ComposeProject(
       """
       services:
-        a: {image: ./root, command: sh /scenario/write, volumes: ['u:/u', 'v:/v'], healthcheck: {test: 'true'}}
+        a: {image: ./root, command: sh /write, volumes: ['u:/u', 'v:/v'], healthcheck: {test: 'true'}}
         b: {image: ./root, command: sh -c 'sleep 3; sync /v/synced; sleep 99', volumes: ['u:/u', 'v:/v'], healthcheck: {test: 'true'}}
       """,
       files: [
-        "write":
+        "root/write":
           "echo say has $(cat /v/* /u/*); sleep 2; echo 1 >/v/synced; echo 2 >/v/unsynced; echo 3 >/u/unsynced; sleep 99"
       ])
     let all = try project.run("faults=[{at: 4s, for: 1s, power: all, keeps: nothing}]")
@@ -192,7 +192,7 @@ struct ComposeTests {
       ("image: ./root, depends_on: [a]", 65, "would wait for itself"),
       ("image: '${ABSENT_HERE:?set it}'", 65, "ABSENT_HERE has no value"),
       ("image: ./root, volumes: ['/etc:/real']", 65, "allow it with --set cluster.server.allow_volumes=/etc"),
-      ("image: ./root, volumes: ['./out:/real']", 65, "the volume /etc is outside"),
+      ("image: ./root, volumes: ['./out:/real']", 65, "/etc is outside"),
       ("image: ./root, env_file: out/passwd", 65, "/etc/passwd is outside"),
       ("image: ./root, env_file: long/passwd", 65, "whose links can be followed"),
       ("image: ./root}}\nfaultline: {a: {b: 1", 65, "unknown key 'faultline'"),
@@ -202,7 +202,7 @@ struct ComposeTests {
       ("image: ./root, tmpfs: '/a:size=1m'", 0, "the options of tmpfs (a)"),
       ("image: './out:tag'", 65, "/etc is outside"),
       ("image: ./root, x-faultline: {image: /}", 65, "/ is outside"),
-      ("image: ./root}}\nx-faultline: {cluster: {server: {folder: /}", 65, "cannot have this key"),
+      ("image: ./root}}\nx-faultline: {cluster: {server: {folder: /}", 65, "/ is outside"),
     ])
   func refusal(keys: String, status: Int, words: String) throws {
     let project = try ComposeProject("services: {a: {\(keys)}}")
@@ -264,7 +264,7 @@ struct ComposeTests {
       services:
         a: {image: ./root, scale: 2, command: sh /app/start, volumes: ['./src:/app', /app/modules], tmpfs: /run, secrets: [word]}
       secrets: {word: {file: word}}
-      """, files: ["src/start": "cat /run/secrets/word; sleep 99", "word": "say it\n"])
+      """, files: ["src/start": "echo say $(cat /run/secrets/word); sleep 99", "word": "it\n"])
     #expect(try project.run().status == 0 && project.said() == ["it", "it"])
     #expect(try project.run().errors.contains("a1, a2: other nodes do not see changes of /app,"))
   }

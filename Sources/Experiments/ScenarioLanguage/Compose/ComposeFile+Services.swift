@@ -29,8 +29,10 @@ extension ComposeFile {
     for (own, key) in ["user": "user", "workdir": "working_dir", "hostname": "hostname"] {
       keys[own] = field.given(key)?.value
     }
-    if let words = try field.given("entrypoint")?.words() { keys["entrypoint"] = Tree(words, at: place) }
-    if let words = try field.given("command")?.words(), !words.isEmpty { keys["command"] = Tree(words, at: place) }
+    if let words = try field.given("entrypoint")?.words(&variables) { keys["entrypoint"] = Tree(words, at: place) }
+    if let words = try field.given("command")?.words(&variables), !words.isEmpty {
+      keys["command"] = Tree(words, at: place)
+    }
     keys["environment"] = try environment(of: field)
     keys["depends_on"] = try dependencies(of: service)
     keys["health"] = try health(of: service)
@@ -40,7 +42,6 @@ extension ComposeFile {
     try addVolumes(of: service, to: &keys)
     var server = Tree(keys, at: place)
     guard let own = field.inner("x-faultline") else { return server }
-    try confine(own)
     if own.inner("ready") != nil { server = server.without("ready") }
     server.merge(own.value)
     return server
@@ -62,7 +63,6 @@ extension ComposeFile {
       ignore("build", in: "\(service.name): make its image with \(command)")
     }
     guard let own else { throw service.field.error("there is no `image`; it is required") }
-    try confine(image: own)
     return own.value
   }
 
@@ -86,14 +86,15 @@ extension ComposeFile {
   private mutating func environment(of service: Field) throws(ScenarioError) -> Tree {
     var values: [String: String] = [:]
     for file in service.given("env_file")?.elements ?? [] {
-      let path = try path(in: file.inner("path") ?? file)
+      let path = try (file.inner("path") ?? file).hostPath()
       guard CommandWords.exists(path) || file.inner("required")?.isFalse != true else { continue }
-      values.merge(try variables.read(file: path)) { $1 }
+      values.merge(try variables.references(inFile: path)) { $1 }
     }
     for (name, value) in try service.given("environment")?.pairs() ?? [:] {
-      values[name] = value.isNothing ? variables.values[name] : try service.element(value).text("a text")
+      let (key, assigned) = variables.assignment(name)
+      values[key] = value.isNothing ? assigned : try service.element(value).text("a text")
     }
-    return Tree(values.mapValues { Tree($0.withoutPlaceholders, at: service.value.place) }, at: service.value.place)
+    return Tree(values.mapValues { Tree($0.asScenarioString, at: service.value.place) }, at: service.value.place)
   }
 
   private mutating func dependencies(of service: Service) throws(ScenarioError) -> Tree {
@@ -129,9 +130,9 @@ extension ComposeFile {
     }
     ignore(keysOf: check, "healthcheck.", besides: ["test", "disable", "timeout"], in: service.name)
     guard let test = check.given("test") else { return nil }
-    var words = try test.texts().map(\.withoutPlaceholders)
+    var words = try test.texts()
     if case .text = test.value.content { words.insert("CMD-SHELL", at: 0) }
-    switch (words.first, Array(words.dropFirst())) {
+    switch (words.first.map(variables.revealed), words.dropFirst().map(\.asScenarioString)) {
     case ("NONE", _): return nil
     case ("CMD", let rest): words = rest
     case ("CMD-SHELL", let rest): words = ["/bin/sh", "-c"] + rest
@@ -195,6 +196,7 @@ extension ComposeFile {
           throw use.error("expected \(kind).\(name).file, because only files can be \(kind) here")
         }
         let source = absolutePath(try file.text("a path"), in: file.value.place.folder)
+        if kind == "secrets" { variables.secretFiles.insert(source) }
         let target = try use.inner("target")?.text("a path") ?? name
         volumes.append(Tree("\(source):\(target.hasPrefix("/") ? "" : folder)\(target):ro", at: use.value.place))
       }
@@ -220,7 +222,7 @@ extension ComposeFile {
 /// Compose has several forms for most values.
 extension Field {
   fileprivate func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNothing ? nil : $0 } }
-  fileprivate var elements: [Field] { (try? list("")) ?? [self] }
+  var elements: [Field] { (try? list("")) ?? [self] }
   fileprivate var isFalse: Bool { ["false", "no", "off"].contains(try? text("").lowercased()) }
 
   func texts() throws(ScenarioError) -> [String] { try elements.map(Format<String>.text.read) }
@@ -239,9 +241,11 @@ extension Field {
   }
 
   /// A text is split as a shell would split it, but no shell runs.
-  fileprivate func words() throws(ScenarioError) -> [String] {
-    guard case .text(let text, _) = value.content else { return try texts().map(\.withoutPlaceholders) }
-    var (words, word, quote, rest) = ([String](), String?.none, Character?.none, text[...])
+  fileprivate func words(_ variables: inout ComposeVariables) throws(ScenarioError) -> [String] {
+    guard case .text(let text, _) = value.content else { return try texts().map(\.asScenarioString) }
+    var (words, word, quote, rest) = (
+      [String](), String?.none, Character?.none, variables.exposingSeparators(in: text)[...]
+    )
     while let character = rest.popFirst() {
       switch character {
       case quote: quote = nil
@@ -252,6 +256,6 @@ extension Field {
       }
     }
     guard quote == nil else { throw mismatch(expected: "a command whose quotation marks are closed") }
-    return (words + (word.map { [$0] } ?? [])).map(\.withoutPlaceholders)
+    return (words + (word.map { [$0] } ?? [])).map(\.asScenarioString)
   }
 }

@@ -4,7 +4,7 @@ import FaultlineSystem
 /// Translates a Compose file (The Compose Specification, compose-spec.io) into a scenario of servers. The values keep their places, so
 /// that the reader of scenarios reports errors in the Compose file.
 ///
-/// The file may be somebody else's. It can name no real file outside of the scenario's folder.
+/// The places also tell `TrustBoundary` that the values are untrusted.
 struct ComposeFile {
   struct Service {
     let name: String
@@ -13,26 +13,18 @@ struct ComposeFile {
     var nodes: [String] = []
   }
 
-  /// With these, `x-faultline` could read files or run programs outside of the machines.
-  private static let userKeys: [Substring] = ["mounts", "allow_volumes", "folder", "program", "identity", "file"]
-
   private let tree: Tree
-  private let folder: String
   var variables = ComposeVariables()
   private(set) var services: [Service] = []
   /// The keys that have no effect, with their services.
   private var ignored: [String: [String]] = [:]
 
-  init(_ file: Tree, within folder: String) throws(ScenarioError) {
-    self.folder = resolvedPath(".", in: folder) ?? absolutePath(".", in: folder)
+  init(_ file: Tree) throws(ScenarioError) {
     if case let environment = file.place.folder + ".env", CommandWords.exists(environment),
       !CommandWords.exists(environment + "/.")
     {
-      guard resolvedPath(environment)?.isWithin(resolvedPath(".", in: file.place.folder) ?? self.folder) == true
-      else {
-        throw ScenarioError(at: file.place, ".env is a link to another folder; expected a file in the same one")
-      }
-      try variables.add(file: environment)
+      try variables.add(
+        file: Field(name: ".env", keyPlace: file.place, value: Tree(".env", at: file.place)).hostPath())
     }
     tree = try variables.expand(file)
     let known = ["services", "version", "name", "volumes", "networks", "configs", "secrets", "x-faultline"]
@@ -95,9 +87,10 @@ struct ComposeFile {
     guard let link = service.inner("extends") else { return service }
     var others = others
     if let file = link.inner("file") {
-      let path = try self.path(in: file)
+      let path = try file.hostPath()
       let read = try YAMLTree.read(text: SourceText.read(path: path), file: path)?.whole.inner("services")
-      others = others.element(try variables.expand(read?.value ?? Tree([:], at: file.value.place)))
+      others = others.element(
+        try variables.expand(read?.value ?? Tree([:], at: file.value.place), at: ["services"]))
     }
     guard depth < 8, let named = others.inner(try (link.inner("service") ?? link).text("the name of a service"))
     else {
@@ -124,45 +117,6 @@ struct ComposeFile {
     return name.isEmpty ? "compose" : name
   }
 
-  // MARK: Access to the real machine
-
-  /// The absolute path of a file that is read at once.
-  func path(in field: Field) throws(ScenarioError) -> String {
-    guard let path = resolvedPath(try field.text("a path"), in: field.value.place.folder) else {
-      throw field.mismatch(expected: "a path whose links can be followed")
-    }
-    guard path.isWithin(folder) else {
-      throw field.error(
-        "\(path) is outside of \(folder); name an image with --set images.SERVICE=PATH, and for another file use a scenario with `compose` in a folder that has both"
-      )
-    }
-    return path
-  }
-
-  func confine(image field: Field) throws(ScenarioError) {
-    guard case let source = imageSource(try field.text("an image"), in: field.value.place.folder),
-      source.hasPrefix("/")
-    else { return }
-    // The cache leaves out the tag of an OCI folder.
-    for name in [source, String(source.unicodeScalars.prefix { $0 != ":" })] {
-      _ = try path(in: field.element(Tree(name, at: field.value.place)))
-    }
-  }
-
-  /// - Parameter isImage: whether a key above has said that the texts may name images.
-  func confine(_ field: Field, isImage: Bool = false) throws(ScenarioError) {
-    if case .text = field.value.content, isImage { try confine(image: field) }
-    for element in (try? field.list("")) ?? [] { try confine(element, isImage: isImage) }
-    for (key, inner) in field.entries ?? [] {
-      let words = key.split { $0 == "." || $0 == "+" }
-      guard !words.contains(where: Self.userKeys.contains) else {
-        throw inner.keyError(
-          "a Compose file cannot have this key; give it with --set, or in a scenario that names the file")
-      }
-      try confine(inner, isImage: isImage || words.contains("image") || words.contains("images"))
-    }
-  }
-
   // MARK: The scenario
 
   mutating func ignore(_ key: String, in owner: String) {
@@ -181,11 +135,11 @@ struct ComposeFile {
     guard field.entries != nil else {
       throw field.mismatch(expected: "a map with keys of a scenario, such as `workload`")
     }
-    try confine(field)
     return field.value
   }
 
-  mutating func scenario(with additions: Tree) throws(ScenarioError) -> Tree {
+  /// - Parameter folder: the directory that clients see as `/scenario`.
+  mutating func scenario(with additions: Tree, folder: Tree) throws(ScenarioError) -> Tree {
     let (place, images) = (tree.place, additions.whole.inner("images"))
     if let images {
       let names = services.map(\.name) + services.compactMap { try? $0.field.inner("image")?.text("") }
@@ -198,7 +152,7 @@ struct ComposeFile {
         nodes.append(Tree(["name": Tree(node, at: server.place), "server": server], at: server.place))
       }
     }
-    var shared = ["folder": Tree(folder, at: place), "notes": Tree(notes, at: place)]
+    var shared = ["folder": folder, "notes": Tree(notes, at: place)]
     shared["client"] = additions.whole.inner("client")?.value
     let cluster = [
       "program": Tree("server", at: place), "server": Tree(shared, at: place),
@@ -207,6 +161,7 @@ struct ComposeFile {
     let hasHealthChecks = nodes.contains { $0.whole.inner("server")?.inner("health") != nil }
     var scenario = try defaults(workload: additions.whole.inner("workload"), hasHealthChecks: hasHealthChecks)
     scenario.merge(Tree(["cluster": Tree(cluster, at: place)], at: place))
+    if let sources = variables.sources(usedIn: scenario) { scenario.merge(Tree(["variables": sources], at: place)) }
     for (key, field) in additions.without("images", "client").whole.entries ?? [] {
       if key.contains(".") {
         try scenario.set(key, at: field.keyPlace, to: field.value)

@@ -3,13 +3,90 @@ import FaultlineSystem
 import Foundation
 
 /// The variables of a Compose file (The Compose Specification, "Interpolation").
+///
+/// In commands and environments, a variable becomes a marked `VariableReference`, so that the scenario does not contain its value.
 struct ComposeVariables {
   private(set) var values = ProcessInfo.processInfo.environment
   /// Those that were used without a value or a default.
   private(set) var unset: Set<String> = []
+  var secretFiles: Set<String> = []
+  private var dotenv: String?
+  private var envFiles: [String] = []
+  /// By the text of the reference.
+  private var referenced: [String: (reference: VariableReference, value: String)] = [:]
+
+  /// The keys of a service that are only passed on to its processes.
+  private static let concealedKeys = [["command"], ["entrypoint"], ["environment"], ["healthcheck", "test"]]
 
   /// The environment counts before the file.
-  mutating func add(file: String) throws(ScenarioError) { values.merge(try read(file: file)) { own, _ in own } }
+  mutating func add(file: String) throws(ScenarioError) {
+    dotenv = file
+    values.merge(try read(file: file)) { own, _ in own }
+  }
+
+  // MARK: References
+
+  private mutating func conceal(_ value: String, as reference: VariableReference) -> String {
+    guard !value.isEmpty else { return "" }
+    referenced[reference.text] = (reference, value)
+    return reference.marked
+  }
+
+  func revealed(_ text: String) -> String {
+    referenced.values.reduce(text) { $0.replacingBytes(of: $1.reference.marked, with: $1.value) }
+  }
+
+  /// The variables of an env file.
+  mutating func references(inFile path: String) throws(ScenarioError) -> [String: String] {
+    let index = envFiles.firstIndex(of: path) ?? envFiles.count
+    if index == envFiles.count { envFiles.append(path) }
+    var references: [String: String] = [:]
+    for (name, value) in try read(file: path) {
+      references[name] = conceal(value, as: VariableReference(file: index + 1, name: name))
+    }
+    return references
+  }
+
+  /// Resolves an entry of `environment` without a value: a name, or a variable that contains `NAME=value`.
+  mutating func assignment(_ entry: String) -> (name: String, value: String?) {
+    let text = revealed(entry)
+    let name = String(text.prefix { $0 != "=" })
+    guard name == text else { return (name, String(text.dropFirst(name.count + 1))) }
+    guard let value = values[name] else { return (name, nil) }
+    return (name, conceal(value, as: VariableReference(name: name)))
+  }
+
+  /// Compose splits a command line after interpolation, so the spaces and quotes in a value count. This replaces the reference
+  /// to such a value with references to its words.
+  mutating func exposingSeparators(in commandLine: String) -> String {
+    var result = commandLine
+    for (reference, value) in referenced.values where reference.file == nil && reference.word == nil {
+      let words = VariableReference.words(of: value)
+      guard words != [value[...]] else { continue }
+      var replacement = ""
+      var end = value.startIndex
+      for (index, word) in words.enumerated() {
+        replacement += value[end..<word.startIndex]
+        replacement += conceal(String(word), as: VariableReference(name: reference.name, word: index + 1))
+        end = word.endIndex
+      }
+      result = result.replacingBytes(of: reference.marked, with: replacement + value[end...])
+    }
+    return result
+  }
+
+  /// The value of the scenario key `variables`; nil if the scenario needs none.
+  func sources(usedIn scenario: Tree) -> Tree? {
+    let text = Spelling.flow(scenario)
+    let used = referenced.keys.filter { reference in text.withCString { strstr($0, "${\(reference)}") != nil } }
+    guard !used.isEmpty || !secretFiles.isEmpty else { return nil }
+    let lists = ["references": used.sorted(), "env_files": envFiles, "secret_files": secretFiles.sorted()]
+    var keys = lists.mapValues { Tree($0, at: scenario.place) }
+    keys["dotenv"] = dotenv.map { Tree($0, at: scenario.place) }
+    return Tree(keys, at: scenario.place)
+  }
+
+  // MARK: Interpolation
 
   /// Reads lines such as `NAME=value`. A value in quotation marks can have several lines.
   mutating func read(file: String) throws(ScenarioError) -> [String: String] {
@@ -40,25 +117,30 @@ struct ComposeVariables {
   }
 
   /// `x-faultline` has the placeholders of scenarios, and other extensions count only where an alias has copied them.
-  mutating func expand(_ tree: Tree) throws(ScenarioError) -> Tree {
+  ///
+  /// - Parameter keys: the path to the tree in its file.
+  mutating func expand(_ tree: Tree, at keys: [String] = []) throws(ScenarioError) -> Tree {
     var tree = tree
     switch tree.content {
     case .text(let text, _) where text.contains("$"):
-      tree.content = .text(try expand(text[...], at: tree.place), plain: false)
+      let conceals = keys.first == "services" && Self.concealedKeys.contains { keys.dropFirst(2).starts(with: $0) }
+      tree.content = .text(try expand(text[...], at: tree.place, conceals: conceals), plain: false)
     case .text: break
     case .list(var elements):
-      for index in elements.indices { elements[index] = try expand(elements[index]) }
+      for index in elements.indices { elements[index] = try expand(elements[index], at: keys) }
       tree.content = .list(elements)
     case .map(var entries):
       for index in entries.indices where !entries[index].key.hasPrefix("x-") {
-        entries[index].value = try expand(entries[index].value)
+        entries[index].value = try expand(entries[index].value, at: keys + [entries[index].key])
       }
       tree.content = .map(entries)
     }
     return tree
   }
 
-  private mutating func expand(_ text: Substring, at place: Place, depth: Int = 0) throws(ScenarioError) -> String {
+  private mutating func expand(_ text: Substring, at place: Place, conceals: Bool = false, depth: Int = 0)
+    throws(ScenarioError) -> String
+  {
     var (result, rest) = ("", text)
     while let dollar = rest.firstIndex(of: "$") {
       result += rest[..<dollar]
@@ -70,10 +152,10 @@ struct ComposeVariables {
           return open == 0
         }
         guard let end, depth < 16 else { throw Self.malformed("$\(rest)", at: place) }
-        result += try value(of: rest[..<end].dropFirst(), at: place, depth: depth)
+        result += try value(of: rest[..<end].dropFirst(), at: place, conceals: conceals, depth: depth)
         rest = rest[end...].dropFirst()
       } else if case let name = Self.name(in: rest), !name.isEmpty {
-        result += try value(of: name, at: place, depth: depth)
+        result += try value(of: name, at: place, conceals: conceals, depth: depth)
         rest = rest[name.endIndex...]
       } else {
         result += "$"
@@ -87,14 +169,17 @@ struct ComposeVariables {
   }
 
   /// - Parameter body: what stands between the braces.
-  private mutating func value(of body: Substring, at place: Place, depth: Int) throws(ScenarioError) -> String {
+  private mutating func value(of body: Substring, at place: Place, conceals: Bool, depth: Int) throws(ScenarioError)
+    -> String
+  {
     let name = String(Self.name(in: body))
     guard !name.isEmpty else { throw Self.malformed("${\(body)}", at: place) }
     let (value, modifier) = (values[name], body.dropFirst(name.count))
     let isMissing = value == nil || modifier.first == ":" && value == ""
     let operation = modifier.trimmingPrefix(":")
     switch (operation.first, isMissing) {
-    case ("-", true), ("+", false): return try expand(operation.dropFirst(), at: place, depth: depth + 1)
+    case ("-", true), ("+", false):
+      return try expand(operation.dropFirst(), at: place, conceals: conceals, depth: depth + 1)
     case ("?", true):
       throw ScenarioError(
         at: place, "the variable \(name) has no value: \(quoted(String(operation.dropFirst()), limit: 200))")
@@ -102,7 +187,7 @@ struct ComposeVariables {
     case (nil, _), ("-", _), ("+", _), ("?", _): break
     default: throw Self.malformed("${\(body)}", at: place)
     }
-    return value ?? ""
+    return conceals ? conceal(value ?? "", as: VariableReference(name: name)) : value ?? ""
   }
 
   private static func name(in text: Substring) -> Substring {

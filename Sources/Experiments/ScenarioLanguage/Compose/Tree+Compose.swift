@@ -16,24 +16,30 @@ extension Tree {
   )] {
     guard isCompose || whole.inner("compose") != nil else { return settings }
     var (file, own) = (self, Tree([:], at: place))
-    var folder = place.folder
+    var folder = Tree(".", at: place)
     if !isCompose, let named = whole.inner("compose") {
       let field = Field(name: "compose", keyPlace: named.keyPlace, value: named.value)
-      let name = try field.text("the path of a Compose file")
-      folder = field.value.place.folder
-      let path = name.hasPrefix("/") ? name : folder + name
-      guard let read = try YAMLTree.read(text: SourceText.read(path: path), file: path), read.isCompose else {
+      let path = try field.inputPath("the path of a Compose file")
+      guard var read = try YAMLTree.read(text: SourceText.read(path: path), file: path), read.isCompose else {
         throw field.mismatch(expected: "a file with `services`")
       }
+      try read.admit(isNamedByUser: TrustBoundary.current.trusts(named.value.place))
       (file, own) = (read, without("compose"))
+      // The scenario's directory may be the user's home, so it is only granted if the user's own commands need it.
+      let usesDirectory = Spelling.flow(own).contains(/[^\w.]\/scenario(?![\w.-])/)
+      folder = Tree(".", at: usesDirectory ? named.value.place : read.place)
     }
-    // The defaults of the other keys depend on these.
-    func isEarly(_ key: String) -> Bool { ["images", "workload", "client"].contains(key.prefix { $0 != "." }) }
-    var compose = try ComposeFile(file, within: folder)
+    // The defaults of the other keys depend on these. A setting that also has another key keeps its position.
+    func isEarly(_ key: String) -> Bool {
+      key.split(separator: "+").allSatisfy { path in
+        ["images", "workload", "client"].contains(path.prefix { $0 != "." })
+      }
+    }
+    var compose = try ComposeFile(file)
     var additions = try compose.additions()
     additions.merge(own)
     for (key, value) in settings where isEarly(key) { try additions.set(key, to: value) }
-    self = try compose.scenario(with: additions)
+    self = try compose.scenario(with: additions, folder: folder)
     return settings.filter { !isEarly($0.key) }
   }
 

@@ -88,7 +88,9 @@ package actor JobQueue {
     }
   }
 
-  private static let keysWithFiles: [Substring] = ["extends", "file", "compose", "services", "volumes"]
+  private static let keysWithFiles: [Substring] = [
+    "extends", "file", "compose", "services", "volumes", "variables",
+  ]
 
   /// The first entry at any depth that makes the reader open a file. A key of a sweep can be several whole paths.
   private static func entryNamingFile(in tree: Tree) -> Tree.Entry? {

@@ -30,16 +30,18 @@ struct StatementLedger {
       case .awaited(let property, let holds):
         let place = properties[property] ?? report.properties.count
         if properties.updateValue(place, forKey: property) == nil {
-          report.properties.append(MarkCount(name: property, count: 0))
+          report.properties.append(MarkCount(name: host.secrets.sanitized(property), count: 0))
         }
         if holds { report.properties[place].count += 1 }
       case .broken(let property, let detail):
         guard broken.insert(property).inserted else { break }
-        report.violate("assertion", on: host.index, at: now, "\(host.name) broke “\(property)”\(detail)")
+        report.violate(
+          "assertion", on: host.index, at: now,
+          "\(host.name) broke " + host.secrets.sanitized("“\(property)”\(detail)"))
       }
     }
     if complaint == nil, let first = complaints.first {
-      complaint = "at \(HumanFormat.moment(now.nanoseconds)), \(host.name) \(first)"
+      complaint = "at \(HumanFormat.moment(now.nanoseconds)), \(host.name) \(host.secrets.sanitized(first))"
     }
     if let health = host.program.health, host.index < host.cluster.nodes, host.hasServed {
       let place = report.health.firstIndex { $0.process == host.index } ?? report.health.count
@@ -51,7 +53,9 @@ struct StatementLedger {
     if let exit = statements.exit { report.note(exit: "\(host.name) \(exit)", of: host.index, at: now) }
     for scrape in statements.scrapes { take(scrape, of: host, at: now - scrape.age, &report.exported) }
     let lead = host.wall - Instant(nanoseconds: now.unixNanoseconds)
-    report.exported.spans += statements.spans.map { .init(process: host.index, content: $0, lead: lead) }
+    report.exported.spans += statements.spans.map {
+      .init(process: host.index, content: host.secrets.masked(spans: $0), lead: lead)
+    }
   }
 
   private mutating func take(

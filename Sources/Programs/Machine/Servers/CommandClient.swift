@@ -66,7 +66,7 @@ final class CommandClient: HostRole {
   private func end(_ call: Call, with outcome: Outcome, on host: MachineHost) {
     var outcome = outcome
     outcome.server = call.server
-    host.effects.append(.reply(call.request, outcome))
+    host.effects.append(.reply(call.request, host.secrets.masked(outcome)))
   }
 
   func advance(on host: MachineHost) throws {

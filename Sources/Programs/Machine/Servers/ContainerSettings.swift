@@ -58,7 +58,10 @@ extension String {
 extension Format<String> {
   static let image = Format(
     read: { field throws(ScenarioError) in
-      imageSource(try field.text("an image, such as redis:7 or ./redis.tar"), in: field.value.place.folder)
+      let source = imageSource(
+        try field.text("an image, such as redis:7 or ./redis.tar"), in: field.value.place.folder)
+      if let path = imagePath(of: source) { try TrustBoundary.current.authorize(path, namedBy: field) }
+      return source
     },
     write: Spelling.quoted, schema: ["type": "string"])
 }
@@ -83,10 +86,7 @@ extension Volume {
     self.isReadOnly = isReadOnly
     source = parts.first ?? ""
     guard source.hasPrefix(".") || isReal else { return }
-    guard let path = resolvedPath(source, in: field.value.place.folder) else {
-      throw field.mismatch(expected: "a source whose links can be followed")
-    }
-    source = path
+    source = try TrustBoundary.current.authorize(absolutePath(source, in: field.value.place.folder), namedBy: field)
   }
 
   fileprivate var text: String { (source.isEmpty ? "" : source + ":") + target + (isReadOnly ? ":ro" : "") }

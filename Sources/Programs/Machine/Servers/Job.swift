@@ -67,7 +67,10 @@ final class Job {
     process = nil
     deadline = host.clock + pause
     let lines = exchange(&output, with: [])
-    let last = lines.last { !$0.allSatisfy(\.isWhitespace) }.map { ", and wrote “\($0.prefix(300))”" } ?? ""
+    let last =
+      lines.last { !$0.allSatisfy(\.isWhitespace) }.map {
+        ", and wrote “\(host.secrets.sanitized($0).prefix(300))”"
+      } ?? ""
     return Result(output: lines, failure: failure.map { "`\(command.line.prefix(80))` \($0)\(last)" })
   }
 }

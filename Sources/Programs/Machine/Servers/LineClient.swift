@@ -163,7 +163,7 @@ final class LineClient: HostRole {
     memory.remember(call.operation, outcome)
     let mayRepeat = outcome.kind == .fail || outcome.kind == .info && call.operation.function != .drain
     guard call.request.rawValue >= RequestID.firstFinal, mayRepeat, call.attempts < Self.attemptsOfFinalRead else {
-      return host.effects.append(.reply(call.request, outcome))
+      return host.effects.append(.reply(call.request, host.secrets.masked(outcome)))
     }
     call.deadline = .never
     waiting.insert(call, at: waiting.startIndex)

@@ -84,7 +84,7 @@ final class ReportingClient: HostRole {
     let outcome = Outcome(
       kind, value: hasResult ? json["value"].map(Self.value) : nil,
       error: kind == .ok ? nil : json["error"]?.description)
-    host.effects.append(.reply(request, outcome))
+    host.effects.append(.reply(request, host.secrets.masked(outcome)))
   }
 
   /// A list to which nothing was appended is an absent key.

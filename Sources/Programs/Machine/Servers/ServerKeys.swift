@@ -29,7 +29,7 @@ extension ServerSettings {
       ).written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
         "allow_volumes", \.allowedVolumes, .list("paths", Format<String>.folder.read),
-        "Real paths besides `folder` from which volumes may come."
+        "Host paths besides `folder` from which volumes may come, and which a Compose project may read."
       )
       .written { !$0.allowedVolumes.isEmpty }.otherwise("none")
       Key("templates", \.templateFolder, .text, "The folder of test templates, as the nodes see it.")
@@ -295,7 +295,11 @@ extension OperationCommand {
 
 extension Format<String> {
   fileprivate static let folder = Format(
-    read: { field throws(ScenarioError) in absolutePath(try field.text("a folder"), in: field.value.place.folder) },
+    read: { field throws(ScenarioError) in
+      let path = absolutePath(try field.text("a folder"), in: field.value.place.folder)
+      try TrustBoundary.current.authorize(path, namedBy: field)
+      return path
+    },
     write: Spelling.quoted, schema: ["type": "string"])
 
   fileprivate static let hostname = text.checked { name, field throws(ScenarioError) in
@@ -346,6 +350,7 @@ extension Format<[String]> {
     guard MachineImage.canMount(at: path), !(path + "/").hasPrefix("/scenario/") else {
       throw field.mismatch(expected: expected)
     }
+    try TrustBoundary.current.authorize(path, namedBy: field)
     return path
   }
 }

@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineSystem
 import FaultlineWorkloads
 
 extension ServerSettings {
@@ -61,6 +62,7 @@ extension ServerSettings {
     var metrics: Metrics?
     var exportsTraces = false
     var client = Client()
+    private(set) var isClient = false
 
     /// The server, and then the further processes.
     func commands(expandingLists expand: (String) -> String = { $0.replacingLists { _ in "list" } }) -> [(
@@ -85,6 +87,7 @@ extension ServerSettings {
     /// Clients have the image of their servers, without its volumes. A ready client needs Python, which few images have.
     var ofClients: Program {
       var program = self
+      program.isClient = true
       program.hostname = nil
       program.container = ContainerSettings(source: client.image ?? (client.ready == nil ? container.source : nil))
       if client.ready != nil, client.image != nil { program.container.folder = MachineImage.workingFolder }
@@ -121,8 +124,9 @@ extension ServerSettings {
     /// A list can become several words, and any other placeholder stays one.
     func expand(_ command: ServerCommand, _ more: [String: String] = [:], on host: MachineHost) -> ProcessCommand {
       var expanded = ProcessCommand(
-        command.mapTexts(host.expandLists).words.map { host.expand($0, more) },
-        environment: wholeEnvironment.mapValues { host.expand($0) }, shufflesThreads: shufflesThreads)
+        command.mapTexts(host.expandLists).words.map { host.expand(host.secrets.revealed(in: $0), more) },
+        environment: wholeEnvironment.mapValues { host.expand(host.secrets.revealed(in: $0)) },
+        shufflesThreads: shufflesThreads)
       if host.life.template != nil { expanded.environment["ANTITHESIS_STOP_FAULTS"] = MachineImage.quietProgram }
       guard let image = container.image, let account = try? image.account(container.user ?? image.user) else {
         return expanded

@@ -23,9 +23,12 @@ extension ServerSettings {
   func machine(for program: Program, named name: String = "", hosts: [(name: String, ip: UInt32)] = []) throws
     -> MachineImage
   {
-    let (name, scenario) = (program.hostname ?? name, MachineImage.Mount(folder, at: "/scenario"))
+    try checkPrivileges(of: program)
+    let name = program.hostname ?? name
+    let scenario = scenarioMounts(for: program)
     guard let source = program.container.source else {
-      return MachineImage(name: name, hosts: hosts, mounts: [scenario] + mounts.map { .init($0, at: $0) })
+      return MachineImage(
+        name: name, hosts: hosts, mounts: scenario + mounts.map { .init($0, at: $0) }, privileges: privileges)
     }
     var order = ContainerFiles.Order(try ContainerImage.at(source))
     _ = try order.image.account(program.container.user ?? order.image.user)
@@ -38,13 +41,31 @@ extension ServerSettings {
     order.shared = sharedVolumes
     order.temporary = program.container.temporary
     order.workingFolder = program.container.folder ?? order.image.folder
-    var machine = MachineImage(name: name, hosts: hosts, mounts: [scenario])
+    var machine = MachineImage(name: name, hosts: hosts, mounts: scenario, privileges: privileges)
     machine.container = try ContainerFiles.of(order)
     return machine
   }
 
+  /// Checks all host paths from which a machine is made, whichever key or default they come from.
+  private func checkPrivileges(of program: Program) throws {
+    guard let privileges else { return }
+    var paths = [folder] + mounts
+    paths += program.container.volumes.filter(\.isReal).map(\.source)
+    if let image = program.container.source.flatMap(imagePath) { paths.append(image) }
+    guard let denied = paths.first(where: { !privileges.allows($0) }) else { return }
+    throw ProcessError(description: privileges.denial(of: denied))
+  }
+
+  /// A Compose service sees only its volumes, as with Docker. Other machines have `/scenario`.
+  private func scenarioMounts(for program: Program) -> [MachineImage.Mount] {
+    let hasImage = program.container.source != nil
+    if privileges != nil, hasImage, !program.isClient { return [] }
+    return [MachineImage.Mount(folder, at: "/scenario", hidesCredentials: hasImage || privileges != nil)]
+  }
+
   func checkContainers(_ cluster: Field) throws(ScenarioError) {
-    let allowed = ([folder] + allowedVolumes).compactMap { resolvedPath($0) }
+    let granted = TrustBoundary.current.privileges?.paths ?? []
+    let allowed = ([folder] + allowedVolumes + granted).compactMap { resolvedPath($0) }
     for container in allPrograms.map(\.container) {
       guard container.source != nil || container == ContainerSettings() else {
         throw cluster.error(
@@ -135,7 +156,7 @@ extension ServerSettings {
       commands += ([setup.client.command, setup.client.ready?.command] + operations).map { ($0, setup.program) }
     }
     for (command, program) in commands {
-      let path = program.wholeEnvironment["PATH"] ?? ""
+      let path = secrets.revealed(in: program.wholeEnvironment["PATH"] ?? "")
       let words = command?.mapTexts { $0.replacingLists { _ in "list" } }.words
       guard let name = words?[0], !name.contains("${"), let image = try? machine(for: program),
         image.program(name, searching: path) == nil
@@ -153,6 +174,7 @@ extension ServerSettings {
       if name.hasPrefix("/scenario/") {
         return "there is no executable file \(folder + name.dropFirst("/scenario".count)); build it first"
       }
+      if let privileges, name.isWithin("/opt"), !privileges.allows(name) { return privileges.denial(of: "/opt") }
       return name.contains("/")
         ? "hosts find no program \(name); they can read /usr, /opt, their `mounts`, and the folder of the scenario as /scenario"
         : "there is no program \(quoted(name)) in \(path); install it"

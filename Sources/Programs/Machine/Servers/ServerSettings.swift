@@ -8,7 +8,7 @@ import FaultlineWorkloads
 import FaultlineWorld
 
 /// The settings of the program `server`. `ServerKeys.swift` explains them.
-package struct ServerSettings: Hashable, Sendable {
+package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   /// The settings that a variant replaces.
   struct Variant: Hashable, Sendable {
     let keys: [String]
@@ -25,6 +25,8 @@ package struct ServerSettings: Hashable, Sendable {
   var folder = ""
   var mounts: [String] = []
   var allowedVolumes: [String] = []
+  package var privileges: Privileges?
+  package var secrets = Secrets()
   var templateFolder: String?
   /// The name of one template, or `none`; nil if the seed chooses.
   var template: String?
@@ -143,6 +145,11 @@ extension ServerSettings: ProcessSettings {
   package func portable(in place: String) -> ServerSettings {
     var settings = self
     settings.folder = relativePath(folder, from: place)
+    let fixedPaths = (allowedVolumes + mounts).compactMap { resolvedPath($0) }
+    settings.privileges?.paths = (privileges?.paths ?? []).map {
+      fixedPaths.contains($0) ? $0 : relativePath($0, from: place)
+    }
+    settings.secrets.sources.makeRelative(to: place)
     settings.program = program.portable(in: place)
     settings.own = own.mapValues { $0.portable(in: place) }
     settings.variants = variants.map {
@@ -233,6 +240,7 @@ extension ServerSettings: ProcessSettings {
     }
     let life = ClusterLife(self, hosts: hosts, template: template)
     for host in hosts { host.life = life }
+    for host in hosts { host.secrets = secrets }
     let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
     // An operation names its server before anyone knows which client gets it, and which nodes are there then.
     let namesServers = absent.isEmpty && !retires && clients.count == 1

@@ -6,7 +6,7 @@ import Foundation
 
 /// Brings one image into the cache, with skopeo and umoci.
 ///
-///     images/DIGEST/     config.json, original.json and rootfs; it appears in one step, and never changes
+///     verified/DIGEST/   config.json, original.json and rootfs; it appears in one step, and never changes
 ///     sources/NAME       a link to the config.json of the image that this source had when it was last used
 ///     stamps/NAME        what the source looked like then
 ///     work/              belongs to whoever holds the lock on the cache
@@ -28,16 +28,23 @@ package struct ImageCache {
 
   init(_ source: String) throws {
     self.source = source
-    guard source.hasPrefix("/") else {
+    guard let path = imagePath(of: source) else {
       // An image that was built on this machine is in no registry.
       let local = try? Self.run(["docker", "image", "inspect", "--format", "{{.Id}}", "--", source])
       (kind, stamp) = (local == nil ? .reference : .engine, source + (local ?? ""))
       return
     }
-    // An OCI folder can have several images: `layout:tag`.
-    let path = CommandWords.exists(source) ? source : String(source.unicodeScalars.prefix { $0 != ":" })
     guard CommandWords.exists(path) else { throw ProcessError(description: "there is no such file or folder") }
     kind = CommandWords.exists(path + "/oci-layout") ? .layout : CommandWords.exists(path + "/.") ? .root : .archive
+    // skopeo would end the path at the colon, and open one that has not been authorized.
+    guard kind == .root || !path.utf8.contains(UInt8(ascii: ":")) else {
+      throw ProcessError(description: "its path has a colon; expected one without")
+    }
+    if kind == .layout {
+      do { try ConfinedPath("", below: path).rejectSymlinksRecursively() } catch {
+        throw ProcessError(description: "\(error)")
+      }
+    }
     stamp = try source + Self.run(["sh", "-c", #"find -H "$0" -xdev -printf '%P %s %i %C@\n' | sha256sum"#, path])
   }
 
@@ -48,10 +55,12 @@ package struct ImageCache {
     func cached() -> ContainerImage? {
       guard (try? String(contentsOfFile: stampFile, encoding: .utf8)) == stamp else { return nil }
       let configuration = URL(fileURLWithPath: record).resolvingSymlinksInPath()
+      // Earlier versions kept images in another directory, without verifying all layers.
+      guard configuration.pathComponents.dropLast(2).last == "verified" else { return nil }
       return try? ContainerImage(in: configuration.deletingLastPathComponent(), record: record)
     }
     if let image = cached() { return image }
-    for part in ["images", "sources", "stamps"] { try makeFolder("\(folder)/\(part)") }
+    for part in ["verified", "sources", "stamps"] { try makeFolder("\(folder)/\(part)") }
     let lock = open(folder, O_RDONLY | O_CLOEXEC)
     defer { close(lock) }
     flock(lock, LOCK_EX)
@@ -59,11 +68,15 @@ package struct ImageCache {
     Self.remove(work)
     defer { Self.remove(work) }
     try makeFolder(work)
-    if isatty(2) == 1 { FileHandle.standardError.write(Data("Unpacking the image \(source), once.\n".utf8)) }
+    if isatty(2) == 1 {
+      FileHandle.standardError.write(Data("Unpacking the image \(quoted(source, limit: 200)), once.\n".utf8))
+    }
     let digest = try kind == .root ? copyRoot() : unpack()
-    _ = try tool("ln", "-sfn", "../images/\(digest)/config.json", record)
+    // Two sources can have the same name. After an interruption, the stamp of one must not vouch for the image of the other.
+    unlink(stampFile)
+    _ = try tool("ln", "-sfn", "../verified/\(digest)/config.json", record)
     try stamp.write(toFile: stampFile, atomically: false, encoding: .utf8)
-    return try ContainerImage(in: URL(fileURLWithPath: "\(folder)/images/\(digest)"), record: record)
+    return try ContainerImage(in: URL(fileURLWithPath: "\(folder)/verified/\(digest)"), record: record)
   }
 
   // MARK: Unpacking
@@ -98,6 +111,14 @@ package struct ImageCache {
     guard platform == "linux/amd64" else {
       throw ProcessError(description: "it is for \(quoted(platform)); expected linux/amd64")
     }
+    // umoci compares each layer of the manifest with its digest in the configuration, but does not notice missing ones.
+    let layerCount = manifest["layers"]?.list?.count ?? 0
+    let expectedCount = configuration["rootfs"]?["diff_ids"]?.list?.count ?? 0
+    guard layerCount == expectedCount else {
+      throw ProcessError(
+        description: "the number of its layers is \(layerCount); expected \(expectedCount), as in its configuration"
+      )
+    }
     return try store(blob(manifest["config"])) {
       // umoci would put such a file inside of the root, and say nothing.
       for layer in manifest["layers"]?.list ?? [] {
@@ -125,6 +146,12 @@ package struct ImageCache {
       guard names.contains("manifest.json") || names.contains("oci-layout") else {
         throw ProcessError(description: "it is damaged or no image; expected an archive as `docker save` writes it")
       }
+      // skopeo unpacks an OCI archive, and would follow its symlinks to files of the host.
+      if !names.contains("manifest.json"),
+        try tool("tar", "-tvf", source).split(separator: "\n").contains(where: { !"-d".contains($0.prefix(1)) })
+      {
+        throw ProcessError(description: "it contains a link or a special file; expected only files and directories")
+      }
       address = (names.contains("manifest.json") ? "docker-archive:" : "oci-archive:") + source
     }
     // skopeo calls each layer of Docker's format a compressed one, so it has to be one.
@@ -145,16 +172,17 @@ package struct ImageCache {
 
   /// Returns the digest.
   ///
-  /// - Parameter unpack: makes `bundle/rootfs` in the working folder. It is not called if the cache has the image.
+  /// - Parameter unpack: makes `bundle/rootfs` in the working folder. That verifies the layers, so it is also called if the
+  ///   cache has the image: a configuration alone must not give access to another source's files.
   private func store(_ configuration: String, unpack: () throws -> Void) throws -> String {
     let digest = try hash(configuration)
-    guard !CommandWords.exists("\(folder)/images/\(digest)") else { return digest }
     try unpack()
+    guard !CommandWords.exists("\(folder)/verified/\(digest)") else { return digest }
     // Programs have one real user, who needs the access that root has.
     _ = try tool("chmod", "-R", "u+rwX,a-s", "\(work)/bundle")
     if geteuid() == 0 { _ = try? tool("chown", "-hR", "\(VT_NOBODY):\(VT_NOBODY)", "\(work)/bundle/rootfs") }
     _ = try tool("install", "-m", "644", configuration, "\(work)/bundle/config.json")
-    try manager.moveItem(atPath: "\(work)/bundle", toPath: "\(folder)/images/\(digest)")
+    try manager.moveItem(atPath: "\(work)/bundle", toPath: "\(folder)/verified/\(digest)")
     return digest
   }
 

@@ -1,0 +1,65 @@
+import FaultlineLanguage
+import Foundation
+
+/// Values from the environment, from env files and from secret files. They must not appear in artifacts.
+///
+/// A scenario contains references such as `${env:TOKEN}`, which are replaced only when a process starts.
+package struct Secrets: Hashable, Sendable {
+  /// Where the values are read from. Only this is written to a scenario.
+  package struct Sources: Hashable, Sendable {
+    package var dotenv: String?
+    package var envFiles: [String] = []
+    package var secretFiles: [String] = []
+    package var references: [String] = []
+
+    package init() {}
+
+    package mutating func makeRelative(to directory: String) {
+      dotenv = dotenv.map { relativePath($0, from: directory) }
+      envFiles = envFiles.map { relativePath($0, from: directory) }
+      secretFiles = secretFiles.map { relativePath($0, from: directory) }
+    }
+  }
+
+  /// In bytes. Shorter values, such as ports and `true`, also occur in output by chance.
+  private static let shortestMasked = 6
+  /// In characters. Messages truncate what they quote, so the chunks of a long value are masked too.
+  private static let chunkLength = 32
+
+  package var sources = Sources()
+  /// By reference.
+  package private(set) var values: [String: String] = [:]
+  /// The longest first, because one can contain another.
+  private var masks: [String] = []
+
+  package init() {}
+
+  package mutating func define(_ reference: String, as value: String) { values[reference] = value }
+
+  /// Makes `masked` replace each line of a value with `***`.
+  package mutating func mask(_ value: String) {
+    for line in value.split(whereSeparator: \.isNewline) {
+      let text = line.trimmingCharacters(in: .whitespaces)
+      guard text.utf8.count >= Self.shortestMasked, !text.utf8.contains(0) else { continue }
+      let inJSON = text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
+      let characters = Array(text)
+      let chunkEnds = stride(from: Self.chunkLength, through: characters.count, by: Self.chunkLength)
+      let chunks = chunkEnds.map { String(characters[..<$0].suffix(Self.chunkLength)) }
+      for form in [text, inJSON] + chunks where !masks.contains(form) { masks.append(form) }
+    }
+    masks.sort { $0.utf8.count > $1.utf8.count }
+  }
+
+  /// Replaces the references in a string of a scenario. Nothing in a value becomes a placeholder.
+  package func revealed(in text: String) -> String {
+    guard text.utf8.contains(UInt8(ascii: "$")) else { return text }
+    return values.sorted(by: <).reduce(text) {
+      $0.replacingBytes(of: "${\($1.key)}", with: $1.value.replacingBytes(of: "$", with: "${dollar}"))
+    }
+  }
+
+  /// Removes the values from the output of a program.
+  package func masked(_ text: String) -> String {
+    masks.reduce(text) { $0.replacingBytes(of: $1, with: "***") }
+  }
+}

@@ -1,0 +1,106 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineSystem
+import Foundation
+
+/// Stands for the value of a variable in a scenario.
+///
+/// `env:NAME` is from the environment or `.env`, and `env2:NAME` is from the second env file. `env:NAME:3` is the third word of
+/// a value that a command line splits.
+struct VariableReference {
+  /// Takes the place of `${` until the literal text around a reference has been escaped. No source file can contain it.
+  static let marker = "\u{10FFF8}"
+
+  /// Counts from 1; nil for the environment.
+  var file: Int?
+  let name: String
+  /// Counts from 1; nil for the whole value.
+  var word: Int?
+
+  var text: String { "env\(file.map { "\($0)" } ?? ""):\(name)\(word.map { ":\($0)" } ?? "")" }
+  var marked: String { Self.marker + text + "}" }
+
+  /// The parts of a value between the characters that have a meaning in a command line.
+  static func words(of value: String) -> [Substring] { value.split { $0.isWhitespace || "'\"\\".contains($0) } }
+}
+
+extension VariableReference {
+  init?(parsing text: String) {
+    guard let match = text.wholeMatch(of: /env([1-9][0-9]{0,5})?:([^:]+)(?::([1-9][0-9]{0,5}))?/) else {
+      return nil
+    }
+    self.init(file: match.1.flatMap { Int($0) }, name: String(match.2), word: match.3.flatMap { Int($0) })
+  }
+}
+
+extension String {
+  /// An interpolated string of a Compose file, in the syntax of a scenario.
+  var asScenarioString: String { withoutPlaceholders.replacingBytes(of: VariableReference.marker, with: "${") }
+}
+
+/// The scenario key `variables`.
+extension Secrets {
+  private static let path = Format<String>(
+    read: { field throws(ScenarioError) in try field.hostPath() }, write: Spelling.quoted,
+    schema: ["type": "string"])
+
+  static let keys = Section("Where the values of references such as `${env:TOKEN}` come from.", Sources()) {
+    Key("references", \.references, .list("references"), "The references that the scenario uses.")
+    Key("dotenv", \.dotenv, path, "The file with the variables that the environment does not have.")
+    Key("env_files", \.envFiles, .list("paths", path.read), "The files for `env1:NAME`, `env2:NAME` and so on.")
+      .written { !$0.envFiles.isEmpty }
+    Key("secret_files", \.secretFiles, .list("paths", path.read), "Files whose lines are masked in the output.")
+      .written { !$0.secretFiles.isEmpty }
+    Key(
+      "checksum", ["type": "string"], "Changes with the values, so that stored results are not reused for others.")
+  }
+
+  /// In bytes. Searching the output for each line of a larger file would be slow, so only its start is masked.
+  private static let largestMaskedFile = 64 << 10
+
+  /// Reads the current values.
+  init(reading field: Field) throws(ScenarioError) {
+    self.init()
+    sources = try Self.keys.read(field)
+    var variables = ComposeVariables()
+    if let path = sources.dotenv, CommandWords.exists(path) { try variables.add(file: path) }
+    var tables = [variables.values]
+    for path in sources.envFiles { tables.append(try variables.read(file: path)) }
+    for text in sources.references {
+      guard let reference = VariableReference(parsing: text), tables.indices.contains(reference.file ?? 0) else {
+        throw field.error("found \(quoted(text)); expected a reference such as env:TOKEN")
+      }
+      guard let value = tables[reference.file ?? 0][reference.name] else {
+        let source = reference.file.map { sources.envFiles[$0 - 1] } ?? "the environment"
+        throw field.error(
+          "\(reference.name) has no value; set it in \(source) as for the original run, because results do not store it"
+        )
+      }
+      var part = value
+      if let number = reference.word {
+        let words = VariableReference.words(of: value)
+        guard number <= words.count else {
+          throw field.error("\(reference.name) has \(words.count) words; expected at least \(number)")
+        }
+        part = String(words[number - 1])
+      }
+      define(text, as: part)
+      mask(value)
+      mask(part)
+    }
+    for path in sources.secretFiles {
+      let data = try? ConfinedPath(path, below: "/").open(O_RDONLY | O_NONBLOCK).read(
+        upToCount: Self.largestMaskedFile)
+      mask(String(decoding: data ?? Data(), as: UTF8.self))
+    }
+  }
+
+  /// nil if the scenario has no secrets.
+  var written: String? {
+    guard sources != Sources() else { return nil }
+    var digest = Digest()
+    for (reference, value) in values.sorted(by: <) { digest.fold(bytes: Array("\(reference)=\(value)".utf8)) }
+    let checksum = Spelling.quoted(String(digest.hexadecimal.prefix(8)))
+    return Spelling.map(Self.keys.write(sources) + [(key: "checksum", value: checksum)])
+  }
+}

@@ -1,0 +1,28 @@
+import FaultlineNode
+import FaultlineSystem
+
+extension Secrets {
+  /// For text of a program that becomes part of a verdict.
+  func sanitized(_ text: String) -> String { masked(text).singleLine }
+
+  /// The value stays as it is, because checkers compare it.
+  func masked(_ outcome: Outcome) -> Outcome {
+    guard let error = outcome.error, !outcome.isMismatch, sanitized(error) != error else { return outcome }
+    var result = Outcome(outcome.kind, value: outcome.value, error: sanitized(error))
+    result.server = outcome.server
+    result.argument = outcome.argument
+    return result
+  }
+
+  /// Masks the free text in OTLP spans. Identifiers and timestamps are strings too, and stay as they are.
+  func masked(spans: Value, key: String = "") -> Value {
+    guard sources != Sources() else { return spans }
+    switch spans {
+    case .text(let text) where ["stringValue", "name", "message"].contains(key): return .text(masked(text))
+    case .list(let elements): return .list(elements.map { masked(spans: $0) })
+    case .map(let members):
+      return .map(Dictionary(uniqueKeysWithValues: members.map { ($0.key, masked(spans: $0.value, key: $0.key)) }))
+    default: return spans
+    }
+  }
+}

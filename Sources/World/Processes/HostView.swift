@@ -1,0 +1,32 @@
+import FaultlineSystem
+
+/// The parts of the host's system directories that a machine without a container image can read.
+struct HostView: Hashable {
+  /// Prefixes of the names in `/etc` that installed software needs, and that hold no credentials.
+  private static let publicConfiguration = [
+    "alternatives", "ld.so.", "os-release", "protocols", "services", "mime.types", "terminfo", "fonts", "python",
+    "java-", "perl", "php", "postgresql-common", "crypto-policies",
+  ]
+  private static let publicCertificates = ["/etc/ssl/certs", "/etc/ssl/openssl.cnf", "/etc/pki/ca-trust"]
+  /// These often have private files.
+  private static let needingGrant = ["/opt", "/etc"]
+
+  /// Each is shown at its own path.
+  let paths: [String]
+
+  /// - Parameter privileges: nil for a trusted scenario.
+  init(_ privileges: Privileges?) {
+    guard let privileges else {
+      paths = CommandWords.software + ["/etc"]
+      return
+    }
+    let names = FileTree.names(in: "/etc").filter { Self.publicConfiguration.contains(where: $0.hasPrefix) }
+    var all = CommandWords.software.filter { !Self.needingGrant.contains($0) }
+    all += Self.needingGrant.filter(privileges.allows)
+    all += privileges.paths.filter { Self.needingGrant.contains(where: $0.isWithin) }
+    all += names.map { "/etc/" + $0 } + Self.publicCertificates
+    paths = all.filter { path in !all.contains { $0 != path && path.isWithin($0) } }
+  }
+
+  func shows(_ path: String) -> Bool { paths.contains(where: path.isWithin) }
+}

@@ -1,0 +1,139 @@
+import Foundation
+import Testing
+
+@Suite("Untrusted projects", .enabled(if: ComposeProject.isPossible))
+struct SecurityTests {
+  /// One service, which runs a script and then listens.
+  private func project(
+    script: String = "", service: String = "", keys: String = "", files: [String: String] = [:]
+  ) throws -> ComposeProject {
+    try ComposeProject(
+      """
+      services: {a: {image: ./root, entrypoint: sh /start, \(service)}}
+      secrets: {key: {file: key}}
+      x-faultline: {name: p, duration: 1s, \(keys)}
+      """, files: files.merging(["root/start": script + "\nhttpd -f -p 81"]) { $1 })
+  }
+
+  private let hunt = ["hunt", "compose.yaml", "--runs", "1", "--jobs", "1", "--shrink", "1s"]
+  private let finding = "results/hunts/p/finding-1.yaml"
+
+  @Test(
+    "No key reaches the host, however the Compose file is named",
+    arguments: [
+      (
+        "cluster.nodes+cluster: [1, {nodes: 1, program: {command: [sh], isolated: false}}]",
+        "outside of the sandbox"
+      ),
+      ("cluster.nodes+cluster: [1, {nodes: 3, program: mesh}]", "expected 'server'"),
+      ("cluster.server.mounts: /home", "/home is outside"), ("cluster.server.allow_volumes: /", "/ is outside"),
+      ("client: {image: /usr}", "/usr is outside"), ("images: {a: './up/..:tag'}", "links can be followed"),
+      ("network: {latency_matrix: {file: up/passwd}}", "/etc/passwd is outside"),
+      ("variables: {dotenv: /etc/passwd}", "/etc/passwd is outside"),
+      ("sweep: {vary: {cluster.server.folder: [/etc]}}", "/etc is outside"),
+      ("sweep: {vary: {cluster.server.allow_volumes: [/], cluster.server: [{}]}}", "no grant"),
+      ("sweep: {vary: {'cluster.server.mounts+cluster.server.files.a=[/home, x] #': [[[], x]]}}", "has no '='"),
+      ("privileges: {read: /}", "only the file itself"), ("extends: /etc/passwd", "only the file itself"),
+    ])
+  func escalation(keys: String, error: String) throws {
+    let wrappers = [
+      "a.yaml": "compose: compose.yaml", "b.yaml": "extends: compose.yaml", "c.yaml": "extends: a.yaml",
+    ]
+    let project = try project(keys: keys, files: wrappers)
+    try project.shell("ln -s /etc up")
+    let answer = try project.faultline(["validate", "compose.yaml"] + wrappers.keys)
+    #expect(answer.status == 65 && answer.errors.ranges(of: error).count == 4, "\(answer.text)")
+  }
+
+  @Test("Neither init nor a sweep gives a project the directory above it")
+  func parentDirectory() throws {
+    let project = try project(files: [
+      "in/compose.yaml": "services: {a: {image: x, volumes: ['..:/up']}}",
+      "in/sweep.yaml": "services: {a: {image: x}}\nx-faultline: {sweep: {vary: {cluster.server.folder: [.]}}}",
+    ])
+    #expect(
+      try project.faultline(["init", "t.yaml", "--compose", "in/compose.yaml"]).errors.contains("is outside"))
+    #expect(try project.faultline(["validate", "in/sweep.yaml"]).errors.contains("is outside"))
+  }
+
+  @Test("A finding keeps the user's grants, and gets no others from a message or an added key")
+  func derivedPrivileges() throws {
+    let message = #"{"assert":"unreachable","name":"m\nextends: x\r::error::x\u2028a: b ##[error]"}"#
+    let project = try project(
+      script: "cat /say", service: "volumes: ['/etc/passwd:/in:ro']", files: ["root/say": message + "\n"])
+    let found = try project.faultline(hunt + ["--set", "cluster.server.allow_volumes=/etc/passwd"])
+    #expect(
+      found.status == 1 && !found.text.contains("##[") && !found.output.contains("\nextends"), "\(found.text)")
+    #expect(try project.faultline(["run", finding]).status == 1)
+    try project.shell("sed -i s,etc/passwd:,etc/group:, \(finding)")
+    #expect(try project.faultline(["run", finding]).errors.contains("/etc/group is outside"))
+  }
+
+  @Test("A service sees no host files, and a client no private ones")
+  func visibleFiles() throws {
+    let script = "echo say $(ls -d /scenario/look /scenario/.git /scenario/.env /opt /etc/shadow 2>/dev/null) ."
+    let project = try project(
+      script: script,
+      keys: "client: {test: {command: sh /scenario/look}}, workload: {type: test, clients: 1, think: 300ms}",
+      files: ["look": script, ".git/config": "", ".env": ""])
+    let answer = try project.faultline(["run", "compose.yaml", "--twice"])
+    #expect(try answer.status == 0 && Set(project.said()) == [".", "/scenario/look ."], "\(answer.text)")
+  }
+
+  @Test(
+    "No command writes through a symlink",
+    arguments: [
+      ("hunt --runs 1", "results/hunts/p/trials-1-of-1.jsonl", "file"), ("hunt --runs 1", "results", ""),
+      ("run", "results/runs/p", ""), ("run", "results/runs/p/1-unfinished/output.log", "file"),
+      ("run --junit out/junit.xml", "out/junit.xml", "file"), ("sweep --out out", "out/results.sqlite", "new"),
+      ("sweep --out out/inner", "out", ""),
+    ])
+  func symlinks(command: String, link: String, target: String) throws {
+    try Tool.within { outside in
+      let project = try project()
+      try project.shell(
+        "printf old >\(outside)/file; mkdir -p $(dirname \(link)); ln -s \(outside)/\(target) \(link)")
+      let answer = try project.faultline(command.components(separatedBy: " ") + ["compose.yaml"])
+      #expect(answer.status == 0 || answer.status == 74 && answer.errors.contains("is a symlink"), "\(answer.text)")
+      #expect(try Tool.files(in: outside) == ["file": Data("old".utf8)])
+    }
+  }
+
+  @Test("Programs get the secrets, artifacts do not, and a finding reads them again")
+  func secrets() throws {
+    let secret = UUID().uuidString
+    let script = """
+      test "$A|$B|$C|$#|$2" = '\(secret)-a|x\(secret)-${ip}|\(secret)-c|2|\(secret)-e f' || exit 0
+      env; echo "$@"; cat /run/secrets/key
+      printf '{"assert": "unreachable", "name": "got %s %s"}\\n' $A $(cat /run/secrets/key)
+      """
+    let project = try project(
+      script: script, service: "command: $WORDS, environment: [A, 'B=x${B}'], env_file: more, secrets: [key]",
+      files: [".env": "B='\(secret)-${ip}'", "more": "C=\(secret)-c", "key": String(repeating: secret, count: 9)])
+    let environment = ["A": "\(secret)-a", "WORDS": "-p '\(secret)-e f'"]
+    for command in [
+      hunt + ["--junit", "results/junit.xml"], ["sweep", "compose.yaml", "--out", "results/s"], ["run", finding],
+    ] {
+      let answer = try project.faultline(command, environment: environment)
+      #expect(
+        answer.status == 1 && answer.text.contains("got ***") && !answer.text.contains(secret), "\(answer.text)")
+    }
+    let files = try Tool.files(in: "\(project.folder)/results")
+    for (path, data) in files { #expect(data.range(of: Data(secret.utf8)) == nil, "\(path)") }
+    let run =
+      "results/"
+      + (try #require(files.keys.first { $0.hasSuffix("/tape.jsonl") })).replacing("/tape.jsonl", with: "")
+    #expect(try project.faultline(["replay", run], environment: environment).status == 1)
+    let unset = try project.faultline(["replay", run])
+    #expect(unset.status == 65 && unset.errors.contains("A has no value"), "\(unset.text)")
+  }
+
+  @Test("A printed command quotes an apostrophe before a combining mark")
+  func shellQuoting() throws {
+    let project = try project()
+    let setting = "description=a'\u{301};touch marker;'\u{301}"
+    let answer = try project.faultline(["run", "compose.yaml", "--format", "json", "--set", setting])
+    try project.shell(try #require(Tool.object(answer.output)["replay"] as? String))
+    #expect(!FileManager.default.fileExists(atPath: "\(project.folder)/marker"))
+  }
+}
