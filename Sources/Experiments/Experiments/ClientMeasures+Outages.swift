@@ -205,7 +205,14 @@ extension ClientMeasures {
     guard let heal = recoveryStart else { return [] }
     let operations = afterHeal(kinds)
     return classes(of: operations).compactMap { name in
-      wait(for: operations.filter { $0.operationClass == name }, after: heal).map { (name, $0) }
+      let asked = operations.filter { $0.operationClass == name }
+      // The verify phase sends its operations one after another, so the time until one is sent says nothing about the recovery.
+      if isReal, let first = asked.first(where: { $0.invoked >= heal }), first.isServed, !isPlanned(first),
+        operations.contains(where: { $0.isServed && $0.invoked >= heal && $0.ended <= first.invoked })
+      {
+        return nil
+      }
+      return wait(for: asked, after: heal).map { (name, $0) }
     }
   }
 

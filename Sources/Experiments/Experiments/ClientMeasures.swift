@@ -30,6 +30,11 @@ package struct ClientMeasures {
     return last
   }
 
+  var isReal: Bool { scenario.cluster.program.kind.usesRealProcesses }
+
+  /// Whether an operation of real programs was invoked before their settle phase.
+  func isPlanned(_ operation: Operation) -> Bool { operation.invoked < .zero + scenario.duration }
+
   /// Whether any fault found a target and was injected.
   var hadFaults: Bool { recording.faults.contains { !$0.occurrences.isEmpty } }
 
@@ -102,8 +107,10 @@ package struct ClientMeasures {
   /// - Parameter kinds: the operations that are measured.
   func clientFigures(of kinds: Scenario.Operations = .all) -> [Figures] {
     let operations = kinds == .all ? operations : operations.filter { kinds.contains($0.name.description) }
-    let successes = operations.filter { $0.outcome == .ok }
-    let ended = operations.count { $0.outcome != nil }
+    // The retries of the settle phase would distort the counts, but they do show how long an outage lasts.
+    let planned = isReal ? operations.filter(isPlanned) : operations
+    let successes = planned.filter { $0.outcome == .ok }
+    let ended = planned.count { $0.outcome != nil }
     let share = ended == 0 ? [] : [100 * Double(successes.count) / Double(ended)]
     return [
       Figures(.clientLatency, successes.map { Double(($0.ended - $0.invoked).count) }),
@@ -115,7 +122,7 @@ package struct ClientMeasures {
     func count(_ measure: Scenario.Measure, _ outcome: OutcomeKind) -> Figures {
       // Without any operations there is no figure for failures, instead of 0.
       Figures(
-        measure, operations.isEmpty && outcome != .ok ? [] : [Double(operations.count { $0.outcome == outcome })])
+        measure, planned.isEmpty && outcome != .ok ? [] : [Double(planned.count { $0.outcome == outcome })])
     }
   }
 

@@ -30,9 +30,14 @@ struct ExpectationEvaluator {
   private var history: History { judgment.history }
   /// nil if the scenario does not expect linearizability.
   let linearizability: Linearizability.Verdict?
-  let health: [HealthRecord]
+  /// nil for simulated programs.
+  let processes: ProcessReport?
+  var health: [HealthRecord] { processes?.health ?? [] }
 
-  func findings() -> [Finding] { clients.scenario.expectations.map(finding) }
+  func findings() -> [Finding] {
+    let evidence = EvidenceCollector(clients: clients, history: history, processes: processes)
+    return clients.scenario.expectations.map { finding($0).supported(by: evidence.collect(for: $0)) }
+  }
 
   /// The findings for a run that stopped early. Only safety can be evaluated; all other expectations are listed as
   /// inconclusive.
@@ -56,12 +61,14 @@ struct ExpectationEvaluator {
     case .equalReplicas:
       Finding(
         expectation.name,
-        clients.scenario.workload?.operations.base.compareReplicas(in: clients.recording.history)
+        clients.scenario.workload?.operations.base.compareReplicas(
+ in: clients.recording.history, from: processes?.settling?.lastRound ?? RequestID.firstFinal)
           ?? .inconclusive(""))
     case .recovers(let bound, let operations): recovers(within: bound, operations)
     case .converges(let bound): converges(within: bound)
     case .heals(let kinds, let bound): heals(kinds, within: bound)
     case .measure(let bound): measure(bound)
+    case .eventually(let check): eventually(check)
     case .sometimes(let awaited): sometimes(awaited)
     }
   }
@@ -105,7 +112,6 @@ struct ExpectationEvaluator {
                 + "current values, such as `stale`"
               : "not checked: no read succeeded, and writes alone are always linearizable")
       }
-      if let unread = unreadFault { return found(.inconclusive, unread) }
       let but =
         left > 0 ? "; not checked: \(HumanFormat.count(UInt64(left), "read")) in weaker modes such as `stale`" : ""
       return found(.held, "the history is linearizable\(but)")
@@ -115,43 +121,15 @@ struct ExpectationEvaluator {
     }
   }
 
-  /// The kinds of faults that can lose what a node has stored.
-  private static let losingFaults = ["crash", "power", "wipe", "restart", "rolling_restart", "damage"]
-
-  /// Says so if the history could not show what the last fault of these kinds has lost; nil if it could.
-  private var unreadFault: String? {
-    let nodes = clients.scenario.cluster.nodes.count
-    let losses = clients.recording.faults.flatMap(\.occurrences).filter { occurrence in
-      let endsServers = (occurrence.action?.fault as? any Action)?.endsServers ?? false
-      return (endsServers || Self.losingFaults.contains(occurrence.action?.kind ?? ""))
-        && occurrence.hosts.contains { $0.index < nodes }
-    }
-    guard let last = losses.max(by: { ($0.until ?? .never, $0.from) < ($1.until ?? .never, $1.from) }),
-      let kind = last.action?.kind, let begin = losses.map(\.from).max()?.nanoseconds
-    else { return nil }
-    let written = Set(
-      history.operations.lazy.filter { $0.function != .read && $0.outcome == .ok && $0.call < begin }.map(\.key))
-    let reads = history.operations.filter {
-      $0.call >= begin && written.contains($0.key) && $0.promise == .linearizable
-        && [.read, .cas].contains($0.function)
-    }
-    let back = (last.until ?? .never).nanoseconds
-    // Simulated nodes have invariants for their disks. What a real one has lost no longer shows once it is overwritten.
-    let isReal = clients.scenario.cluster.program.kind.usesRealProcesses
-    let overwrites = history.operations.filter {
-      isReal && $0.call >= back && $0.outcome == .ok && [.write, .delete].contains($0.function)
-    }
-    let overwrittenAt = Dictionary(overwrites.map { ($0.key, $0.end) }, uniquingKeysWith: min)
-    let answered = reads.filter {
-      ($0.outcome == .ok || $0.outcome == .mismatch) && $0.call < overwrittenAt[$0.key] ?? .max
-    }
-    // What a node has lost shows once it is back. Before that, the other nodes have to answer for all keys.
-    let isReadAfterwards = answered.contains { $0.call >= back }
-    let askedMeanwhile = reads.filter { $0.call < back }.map(\.key)
-    let isReadMeanwhile = !answered.isEmpty && Set(answered.map(\.key)).isSuperset(of: askedMeanwhile)
-    guard !written.isEmpty, !isReadAfterwards, !isReadMeanwhile else { return nil }
-    return "the fault “\(kind)” at \(HumanFormat.moment(last.from.nanoseconds)) was not judged: it can lose data, "
-      + "and what was written before it was not read after it"
+  private func eventually(_ check: EventualCheck) -> Finding {
+    let (outcome, detail): (Finding.Outcome, String) =
+      switch processes?.settling?.commands[check] {
+      case .passed(let time): (.held, "the command succeeded after \(text(time))")
+      case .failed(let reason): (.violated, "no success within \(text(check.within)): \(reason)")
+      case .couldNotRun(let reason): (.inconclusive, "not checked: \(reason)")
+      case nil: (.inconclusive, "not checked: the run ended before the settle phase")
+      }
+    return Finding(name: "eventually", outcome: outcome, detail: detail)
   }
 
   private func session(_ guarantee: SessionGuarantee) -> Finding {
@@ -293,7 +271,7 @@ struct ExpectationEvaluator {
 
 extension Scenario.Expectation {
   /// The expectation's key in a scenario's `expect`.
-  fileprivate var name: String {
+  package var name: String {
     switch self {
     case .safety: "safety"
     case .linearizable: "linearizable"
@@ -307,6 +285,7 @@ extension Scenario.Expectation {
     case .converges: "converges"
     case .heals: "heals"
     case .measure(let bound): bound.measure.name
+    case .eventually: "eventually"
     case .sometimes: "sometimes"
     }
   }

@@ -59,6 +59,11 @@ extension RunResult {
     if let proof, missed.detail.hasPrefix(proof.name) {
       return FailureFingerprint(promise: missed.name, role: proof.name, detail: "")
     }
+    // A system that also fails without faults has another bug.
+    if DefaultCheck(rawValue: missed.name) != nil || missed.name == "eventually" {
+      let hadFaults = recording.faults.contains { !$0.occurrences.isEmpty }
+      return FailureFingerprint(promise: missed.name, role: "", detail: hadFaults ? "" : "without a fault")
+    }
     // By how much a limit was exceeded does not identify the failure.
     return FailureFingerprint(
       promise: missed.name, role: "", detail: missed.name == "recovers" ? recoveryShape(missed) : "")

@@ -21,7 +21,7 @@ struct HistoryJudgment {
   private var isolation: (anomalies: Isolation, hasContention: Bool)?
 
   /// - Parameter reads: further operations, which are not in the recording.
-  init(_ scenario: Scenario, _ recording: Recording, besides reads: [HistoryEvent], until end: Instant) {
+  init(_ scenario: Scenario, _ recording: Recording, besides reads: [HistoryEvent], settling: SettleReport?, until end: Instant) {
     guard let workload = scenario.workload?.operations.base else { return }
     let demands = scenario.expectations.compactMap(\.demand)
     let events = reads.isEmpty ? recording.history : (recording.history + reads).sorted { $0.at < $1.at }
@@ -30,6 +30,10 @@ struct HistoryJudgment {
       if scenario.checksStore || !(workload is Register) {
         history = try History(events, processes: recording.processes, workload.vocabulary)
         take(workload.check(history), recording, until: end)
+        // Replicas have had their time to converge only if all servers were back.
+        if violations.isEmpty, settling?.failures.isEmpty == true, let anomaly = workload.missingData(in: history) {
+          take(.violated(anomaly), recording, until: end)
+        }
       }
       if !demands.isEmpty, violations.isEmpty {
         let transactions = try Transactions(events, processes: recording.processes)
@@ -86,7 +90,7 @@ extension Scenario {
     expectations.contains {
       switch $0 {
       case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
-      case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .measure, .sometimes: false
+      case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .measure, .eventually, .sometimes: false
       }
     }
   }

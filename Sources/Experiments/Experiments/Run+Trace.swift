@@ -27,6 +27,7 @@ extension Run {
         let stop = J.run(&simulation, until: simulation.end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
         guard progress(Progress(checkpoint)) else { return nil }
+        if stop == .reached, simulation.now < simulation.end { continue }
         if stop != .budget || simulation.events >= budget { return (simulation.eventTrace(), checkpoint) }
       }
     }

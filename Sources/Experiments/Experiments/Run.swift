@@ -18,8 +18,17 @@ package struct Run: Sendable {
   package let digests: Bool
   /// Whether the abstract states are collected, which makes a run several times slower.
   package let coverage: Bool
-  /// Whether an action may fail, and the place of a fault need not be reached, because nobody has chosen them with care.
-  package var faultsMayMiss = false
+  package var requiredFaults = RequiredFaults.all
+
+  /// The faults that have to take effect for a run to pass.
+  package enum RequiredFaults: Sendable {
+    /// A person has chosen them.
+    case all
+    /// The last one is a crash point, which may keep the scenario's own faults from having an effect.
+    case last
+    /// They are random, so an action may fail and a trigger need not be reached.
+    case none
+  }
 
   /// Two billion events take hours of real time, so ordinary runs do not reach this limit.
   package static let standardBudget: UInt64 = 2_000_000_000
@@ -157,12 +166,10 @@ package struct Run: Sendable {
     let scenario = scenario.delayed(by: recording.readyAt - .zero)
     var checker = simulation.checker
     checker.finish(at: simulation.now)
-    var processes = checker.processes
+    let processes = checker.processes
     recording.exported = processes?.exported ?? recording.exported
     let isComplete = stop == .reached && processes?.limit == nil
     let clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now)
-    let calm = isComplete ? max(recording.readyAt, clients.lastHeal ?? .never) : .never
-    let restarts = processes?.judgeRestarts(after: calm, until: simulation.now) ?? []
     let live = liveNodes(of: simulation)
     let spreads = checker.spreads
     let owed = spreads.filter { J.isOwed($0, to: live, core: simulation.healedCore) }
@@ -182,9 +189,11 @@ package struct Run: Sendable {
     let companion = simulation.companion as? any MeasuredCompanion
     figures += companion?.figures(until: simulation.now) ?? []
     let judgment = HistoryJudgment(
-      scenario, recording, besides: processes?.watchingReads ?? [], until: simulation.now)
-    let violations = simulation.violations(
-      besides: (checker.violations + restarts + judgment.violations).sorted { $0.at < $1.at })
+      scenario, recording, besides: processes?.watchingReads ?? [], settling: processes?.settling, until: simulation.now)
+    let liveness = LivenessJudgment(self, clients, processes, interrupted: simulation.interruptedActions)
+    let observed = simulation.violations(
+      besides: (checker.violations + judgment.violations).sorted { $0.at < $1.at })
+    let (violations, excused) = liveness.excuse(observed)
     var linearizability: Linearizability.Verdict?
     if let budget = scenario.searchBudget, let model = scenario.workload?.operations.base.model {
       linearizability = Linearizability(model, budget: budget).check(judgment.history)
@@ -204,34 +213,41 @@ package struct Run: Sendable {
       stall = found
     }
     let evaluator = ExpectationEvaluator(
-      clients: clients, healing: healing, violations: violations, hasMetLimit: processes?.limit != nil,
+      clients: clients, healing: healing, violations: violations, hasMetLimit: processes?.limit != nil || excused != nil,
       figures: figures,
       spreads: spreads, owed: owed, words: J.spreadWords,
       liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, judgment: judgment,
-      linearizability: linearizability, health: processes?.health ?? [])
+      linearizability: linearizability, processes: processes)
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
     let unread = clients.doubts(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
-    let failed = faultsMayMiss ? [] : recording.failedActions + (processes?.missedPlaces ?? [])
-    var doubts =
-      isComplete ? failed + (processes?.doubts ?? []) + (ServiceAudit(clients)?.doubts ?? []) + unread : []
+    let failed = requiredFaults == .none ? [] : recording.failedActions + (processes?.missedPlaces ?? [])
+    // Probes have tried every server, so a hunt need not care which of them the clients reached between its faults.
+    let isProbed = scenario.workload?.isGenerated == true && requiredFaults != .all
+    let isAudited = !isProbed && !scenario.settle.skipped.contains(.serviceRecovers)
+    let unserved = isAudited ? ServiceAudit(clients)?.doubts ?? [] : []
+    var doubts = isComplete ? failed + (processes?.doubts ?? []) + unserved + unread : []
+    guard let defaults = try? liveness.findings(while: goesOn) else { return nil }
+    if defaults.contains(where: { $0.outcome == .violated }) { doubts = [] }
     // The other doubts tell why the workload could show nothing.
-    if isComplete, doubts.isEmpty { doubts = judgment.doubts }
+    if isComplete, doubts.isEmpty, defaults.isEmpty { doubts = judgment.doubts }
     var proof = violations.first?.invariant == judgment.violations.first?.invariant ? judgment.proof : nil
     proof?.remark = judgment.anomalies
     let shortcomings =
-      processes?.limit.map { [$0] }
-      ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) }
+      (processes?.limit ?? excused).map { [$0] }
+      ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) } + defaults
+    let expected = isComplete ? evaluator.findings().map(liveness.excuse) : evaluator.findings(stoppedAt: simulation.now)
     var result = RunResult(
       scenario: self.scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
-      findings: (isComplete ? evaluator.findings() : evaluator.findings(stoppedAt: simulation.now)) + shortcomings,
+      findings: expected + shortcomings,
       explanation: explanation, proof: proof, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
       states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
       crashPoints: processes?.crashPoints ?? [], sightings: processes?.sightings ?? [],
-      files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints)
-    if let remark = companion?.remark ?? processes?.remark ?? result.losses,
+      files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints,
+      requiredFaults: requiredFaults, recovery: processes.map(RecoveryRecord.init))
+    if let remark = companion?.remark ?? processes?.remark,
       let first = result.findings.firstIndex(where: { $0.outcome != .held })
     {
       result.findings[first].detail += " (\(remark))"
@@ -256,20 +272,9 @@ package struct Run: Sendable {
 }
 
 extension Scenario {
-  /// The maximum number of search steps; nil if the scenario does not expect linearizability.
-  fileprivate var searchBudget: Int? {
-    for case .linearizable(let budget) in expectations { return budget }
-    return nil
-  }
-
-  /// The scenario for a run of which only the digest is needed. Judging a run can take longer than the run does.
-  package var unjudged: Scenario { changed { $0.expectations = [] } }
-
-  /// nil if the scenario does not expect recovery.
-  var recovery: (bound: Nanoseconds, operations: Operations)? {
-    for case .recovers(let bound, let operations) in expectations { return (bound, operations) }
-    return nil
-  }
+  /// The scenario for a run of which only the digest is needed. Judging a run can take longer than the run does. Real programs keep
+  /// their expectations, which decide what the verify phase does.
+  package var unjudged: Scenario { cluster.program.kind.usesRealProcesses ? self : changed { $0.expectations = [] } }
 }
 
 /// The trace of a run, if it was recorded while the run went. Watching changes no run, so all traces count as equal.
@@ -319,8 +324,14 @@ package struct RunResult: Hashable, Sendable {
   package let capture: [UInt8]
   /// Intermediate states of the run, for comparison with a replay.
   package let checkpoints: [Checkpoint]
+  let requiredFaults: Run.RequiredFaults
+  /// nil without real processes.
+  package let recovery: RecoveryRecord?
+  /// The lost data without which the run passes, as a clause; nil unless `diagnosed` has found any.
+  package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?
 
+  /// The verdict, for every command.
   package var verdict: Verdict {
     if !violations.isEmpty || stop == .stall || findings.contains(where: { $0.outcome == .violated }) {
       return .violation
@@ -336,22 +347,17 @@ package struct RunResult: Hashable, Sendable {
     violations.first?.at ?? (explanation?.culprit.end ?? proof?.end).map(Instant.init(nanoseconds:))
   }
 
-  /// What the last loss of power before the failure has taken from real programs, as a clause; nil if nothing.
-  package var losses: String? {
-    guard verdict == .violation else { return nil }
-    let failure = failedAt ?? end
-    let earlier = recording.faults.flatMap(\.occurrences).filter { $0.from <= failure && !$0.losses.isEmpty }
-    guard let last = earlier.max(by: { $0.from < $1.from }) else { return nil }
-    let more = last.losses.count > 2 ? "; and \(last.losses.count - 2) more" : ""
-    return "after the loss of power at \(HumanFormat.moment(last.from.nanoseconds)), by the rules of "
-      + "\(scenario.fileSystem.rawValue), " + last.losses.prefix(2).joined(separator: "; ") + more
-  }
-
   /// Whether the run proves nothing: a timed fault had no effect or was limited by the disk budget, a fixed choice was
   /// never needed, or no operation of the workload succeeded.
   package var isVacuous: Bool {
-    if recording.faults.contains(where: \.provesNothing) || !recording.unmadeChoices.isEmpty { return true }
-    let finished = recording.history.contains { $0.kind == .outcome(.ok) }
-    return recording.history.isEmpty ? scenario.operationWindow != nil : !finished
+    let hasSuccess = recording.history.contains { $0.kind == .outcome(.ok) }
+    guard hasSuccess || recording.history.isEmpty else { return true }
+    switch requiredFaults {
+    case .none: return false
+    case .last: return recording.faults.last?.hadEffect != true
+    case .all:
+      let isIdle = recording.history.isEmpty && scenario.operationWindow != nil
+      return isIdle || recording.faults.contains(where: \.provesNothing) || !recording.unmadeChoices.isEmpty
+    }
   }
 }

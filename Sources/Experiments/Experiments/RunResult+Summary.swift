@@ -48,6 +48,8 @@ extension RunResult {
     }
     summary.notRepeatable = notRepeatable
     summary.approximations = approximations
+    summary.verification = recovery?.sentence
+    summary.restarts = recovery?.restarts(names: recording.processes) ?? []
     summary.replay = replay
     return summary
   }

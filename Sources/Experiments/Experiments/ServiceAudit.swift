@@ -92,6 +92,10 @@ struct ServiceAudit {
         operations.isEmpty ? "no client began an operation" : "no operation succeeded" + lastError(of: operations)
       ]
     }
+    let planned = operations.filter(clients.isPlanned)
+    guard planned.isEmpty || planned.contains(where: \.isServed) || workload.only != nil else {
+      return [notServing ?? "no operation succeeded before the settle phase" + lastError(of: planned)]
+    }
     var doubts: [String] = []
     func note(_ parts: [Part], _ words: (_ names: String, _ count: String) -> String) {
       guard !parts.isEmpty else { return }

@@ -43,6 +43,7 @@ package struct RunPage {
         if isMesh { topology(&html) }
         if !isFailure, record.trace != nil { messages(&html) }
         output(&html)
+        recovery(&html)
         approximations(&html)
         RunTables(record, story).write(into: &html)
       },
@@ -84,6 +85,15 @@ package struct RunPage {
     html.element("section class=\"lacking\" id=\"lacking\"") { html in
       html.element("h2", "What is not shown")
       for sentence in record.lacking { html.element("p", sentence) }
+    }
+  }
+
+  private func recovery(_ html: inout Markup) {
+    let lines = (summary.verification.map { ["The system \($0)"] } ?? []) + summary.restarts
+    guard !lines.isEmpty else { return }
+    html.element("section id=\"verification\"") { html in
+      html.element("h2", "Verification and restarts")
+      html.table(rows: lines.map { [.text($0)] })
     }
   }
 

@@ -14,7 +14,7 @@ extension RunSummary {
 
   private var outcome: String {
     switch verdict {
-    case .pass: passed
+    case .pass: passed + restartCount
     case .violation: violated
     case .inconclusive: "is inconclusive: \(doubt)"
     case .nondeterminism: strayed
@@ -22,8 +22,8 @@ extension RunSummary {
     }
   }
 
-  /// The sentence, unless the run has passed and can be repeated.
-  package var remark: String? { verdict == .pass && notRepeatable == nil ? nil : sentence }
+  /// The sentence, unless the run has passed without automatic restarts, and can be repeated.
+  package var remark: String? { verdict == .pass && notRepeatable == nil && restarts.isEmpty ? nil : sentence }
 
   /// `leader-crash, seed 7, held all 6 expectations.`
   package var headline: String { "\(scenario), seed \(seed), \(sentence)." }
@@ -35,6 +35,10 @@ extension RunSummary {
     case 1: "held its expectation"
     default: "held all \(HumanFormat.count(UInt64(expectations.count), "expectation"))"
     }
+  }
+
+  private var restartCount: String {
+    restarts.isEmpty ? "" : ", with automatic restarts of \(HumanFormat.count(UInt64(restarts.count), "node"))"
   }
 
   private var violated: String {
@@ -52,7 +56,7 @@ extension RunSummary {
   }
 
   private var doubt: String {
-    if let cause = expectations.first(where: { [Finding.limit, Finding.service].contains($0.name) }) {
+    if let cause = expectations.first(where: { [Finding.limit, Finding.service, Finding.client, Finding.liveness].contains($0.name) }) {
       return cause.detail.hasSuffix(".") ? String(cause.detail.dropLast()) : cause.detail
     }
     if let expectation = expectations.first(where: { $0.outcome == .inconclusive }) {

@@ -108,6 +108,8 @@ package struct Page {
       "messages", [(messages.sent, "sent"), (messages.delivered, "delivered")],
       rare: [(messages.dropped, "dropped"), (messages.duplicated, "duplicated")])
     snapshots(summary)
+    if let verification = summary.verification { labelled("verification", [Piece(verification)]) }
+    for restart in summary.restarts { labelled("restarts", [Piece(restart, .doubtful)]) }
     for measure in summary.measures where measure.hasOneValue && !Self.shownElsewhere.contains(measure.name) {
       // These are shown only if they are not zero.
       let rare = [
@@ -197,7 +199,7 @@ package struct Page {
     // Only tables of several runs show these two.
     "bytes_sent", "leaderless_time",
     "availability", "operations_ok", "operations_failed", "operations_unknown", "messages_sent", "snapshots_taken",
-    "snapshots_installed", "snapshot_bytes", "snapshot_bytes_saved",
+    "snapshots_installed", "snapshot_bytes", "snapshot_bytes_saved", "automatic_restarts",
   ]
 
   // MARK: Tables

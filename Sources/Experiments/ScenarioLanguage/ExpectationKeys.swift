@@ -10,6 +10,7 @@ struct ExpectationTerms {
   var operations = Scenario.Operations.all
   var kinds: [String] = []
   var budget = Scenario.standardSearch
+  var check = EventualCheck()
 
   private static let within = Key("within", \Self.within, .positiveDuration, "The maximum time.").required
   static let operations = Key("of", \Self.operations, .word, "The client operations that count.").written {
@@ -35,6 +36,12 @@ struct ExpectationTerms {
       "converges",
       "Every live node knows every rumor, change or committed entry within this time after the last fault.",
       Section("The time is counted from the end of the last fault.", Self()) { within }
+    ),
+    (
+      "eventually", "A command on a node succeeds after the faults have healed.",
+      Section("The time is counted from when the faults have healed and the clients have stopped.", Self()) {
+        EventualCheck.keys.map { $0.within(\Self.check) }
+      }
     ),
     (
       "heals", "Everything that faults of these kinds affect is served again within this time, during the fault.",
@@ -82,6 +89,7 @@ struct ExpectationTerms {
       return text("recovers", Self(within: within, operations: operations))
     case .converges(let within): return text("converges", Self(within: within))
     case .heals(let kinds, let within): return text("heals", Self(within: within, kinds: kinds))
+    case .eventually(let check): return text("eventually", Self(check: check))
     case .isolation(.without(let anomaly)): return "{without: \(anomaly.name)}"
     case .sometimes(let marks): return "{sometimes: \(Spelling.list(marks.map(\.name)))}"
     case .measure(let bound):

@@ -42,7 +42,9 @@ extension Scenario {
     Key(
       "expect", ["type": "array", "minItems": 1, "items": ScenarioSchema.expectation],
       "What must hold for the run to pass."
-    ).required
+    ).otherwise("required for simulated programs").page("verdicts.md#default-expectations")
+    Key("settle", \.settle, SettlePlan.keys.format, SettlePlan.keys.explanation)
+      .listing(SettlePlan.keys).written { $0.settle != SettlePlan() }
     Key("telemetry", \.telemetry, TelemetrySettings.keys.format, TelemetrySettings.keys.explanation)
       .listing(TelemetrySettings.keys).written { $0.telemetry != TelemetrySettings() }
     Key("sweep", ScenarioSchema.sweep, "The seeds and settings that a sweep runs; a single run ignores them.")
@@ -89,7 +91,7 @@ extension Scenario {
     Key(
       "seed", \.seed, .integer(0...UInt64.max),
       "The seed of all random choices. The same seed always gives the same run.")
-    Key("duration", \.duration, .positiveDuration, "The length of the run in virtual time.").required
+    Key("duration", \.duration, .positiveDuration, "The length of the run in virtual time. Real programs then settle and are verified.").required
     Key(
       "heal_at", \.healAt, .moment,
       "The time at which faults without `for` end, counted from the start of the run."

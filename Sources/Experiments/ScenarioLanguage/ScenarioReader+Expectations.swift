@@ -7,16 +7,24 @@ import FaultlineWorkloads
 import FaultlineWorld
 
 extension ScenarioReader {
+  /// What real programs have to satisfy if a scenario has no `expect`: the strongest consistency that the workload can check.
+  static func defaultExpectations(for workload: (any Workload)?) -> [Scenario.Expectation] {
+    let name = workload is RandomTransactions ? "strict_serializable" : workload?.model != nil ? "linearizable" : nil
+    return [.safety] + ExpectationTerms.words.filter { $0.name == name }.map(\.expectation)
+  }
+
   /// - Parameters:
   ///   - workload: whether the run has operations.
   ///   - operations: what its clients do; nil if it has none.
   static func expectations(
-    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, _ operations: (any Workload)?, identity: Bool
+    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, _ operations: (any Workload)?, identity: Bool,
+    nodes: [String]
   ) throws(ScenarioError) -> [Scenario.Expectation] {
     var expectations: [Scenario.Expectation] = []
     var seen: Set<Scenario.Expectation> = []
-    for element in try field.list("a list of expectations") {
+    for element in field.inner("eventually") != nil ? [field] : try field.list("a list of expectations") {
       let expectation = try expectation(element, program, workload: workload)
+      _ = try element.inner("eventually")?.inner("node")?.word(of: nodes)
       if !identity, case .measure(let bound) = expectation, Scenario.identityMeasures.contains(bound.measure) {
         throw ScenarioError(at: element.value.place, "'\(bound.measure.name)' needs `identity`, and there is none")
       }
@@ -76,6 +84,7 @@ extension ScenarioReader {
           case "measure": "{measure: elections, at_most: 5}"
           case "without": "{without: G2-item}"
           case "sometimes": "{sometimes: [process_crashed]}"
+          case "eventually": "{eventually: {command: ./check.sh, within: 30s}}"
           case "heals": "{heals: {kinds: [crash], within: 30s}}"
           default: "{\(word): {within: 2s}}"
           }
@@ -110,6 +119,12 @@ extension ScenarioReader {
         at: field.keyPlace,
         "'heals' is about the requests of a mesh; expected the program 'mesh' with 'requests', found '\(program.name)'"
       )
+    }
+    if key == "eventually" {
+      guard program.processes?.runsCommands == true else {
+        throw field.keyError("only servers can run a command; expected the program 'server', found '\(program.name)'")
+      }
+      return .eventually(try keys.read(field).check)
     }
     let judgesHealth = key == "recovers" && program.processes?.hasHealthChecks == true
     if key != "converges", !judgesHealth { try requireWorkload(field, workload) }
@@ -228,7 +243,7 @@ extension Scenario.Expectation {
     case .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: workload is Register
     case .isolation: !workload.isGenerated || workload is RandomTransactions || workload is LongFork
     case .equalReplicas: workload.isGenerated && workload.hasPlainReads && !workload.finalReads.isEmpty
-    case .safety, .recovers, .converges, .heals, .measure, .sometimes: true
+    case .safety, .recovers, .converges, .heals, .measure, .eventually, .sometimes: true
     }
   }
 

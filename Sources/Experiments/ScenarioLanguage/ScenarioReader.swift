@@ -116,11 +116,16 @@ package enum ScenarioReader {
     if scenario.heals == .core { try refuseLateFaults(scenario.faults, faults, span) }
     scenario.choices = try choices(
       fields.optional("choices"), hosts, scenario.faults, workload: scenario.workload != nil)
-    let expect = try fields.required("expect")
-    scenario.expectations = try expectations(
-      expect, cluster.program, workload: scenario.operationWindow != nil, scenario.workload?.operations.base,
-      identity: scenario.identity != nil)
-    try refuseAbsentKinds(scenario.expectations, scenario.faults, expect)
+    if let settle = fields.optional("settle") { try context.requireRealPrograms(settle) }
+    if cluster.program.kind.usesRealProcesses, fields.optional("expect") == nil {
+      scenario.expectations = defaultExpectations(for: scenario.workload?.operations.base)
+    } else {
+      let expect = try fields.required("expect")
+      scenario.expectations = try expectations(
+        expect, cluster.program, workload: scenario.operationWindow != nil, scenario.workload?.operations.base,
+        identity: scenario.identity != nil, nodes: cluster.nodes)
+      try refuseAbsentKinds(scenario.expectations, scenario.faults, expect)
+    }
     scenario.sweep = try sweep(fields.optional("sweep"), of: tree, takePoint)
     try confine(&scenario.cluster.program, fields)
     return scenario

@@ -102,11 +102,11 @@ extension Scenario.WorkloadPlan {
       Key(
         "stop", \.stop, .moment,
         "The time at which clients stop sending new operations, counted from the start of the run."
-      ).otherwise("the end of the run, or early enough for final reads")
+      ).otherwise("`duration`; for simulated programs, early enough for final reads")
       Key(
         "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNothing("none") },
-        "The time at which clients begin to read everything, or `none`. It must not be before `stop`."
-      ).written { $0.finalReads != nil || $0.usualFinalReads != .never }.otherwise("depends on the workload")
+        "The time at which clients begin to read everything, or `none`. It must not be before `stop`. Real programs ignore the time, and read when they have settled."
+      ).written { $0.finalReads != nil || ![.never, .afterSettling].contains($0.usualFinalReads) }.otherwise("depends on the workload")
         .page("workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
@@ -150,8 +150,14 @@ extension Scenario.WorkloadPlan {
   mutating func planFinalReads(_ field: Field, in scenario: Scenario) {
     let workload = operations.base
     guard isGenerated, !workload.finalReads.isEmpty else { return }
-    usualFinalReads =
-      workload.needsFinalReads ? .always : scenario.cluster.program.settings.finalReads(of: workload)
+    let ofProgram = scenario.cluster.program.settings.finalReads(of: workload)
+    if ofProgram == .afterSettling {
+      let isTurnedOff = field.inner("final_reads") != nil && finalReads == nil
+      usualFinalReads = !isTurnedOff ? .afterSettling : workload.needsFinalReads ? .always : .ifThereIsTime
+      finalReads = nil
+      return
+    }
+    usualFinalReads = workload.needsFinalReads ? .always : ofProgram
     let end = Instant.zero + scenario.duration
     defer { spreadFinalReads(until: end) }
     guard field.inner("final_reads") == nil else { return }
@@ -162,7 +168,7 @@ extension Scenario.WorkloadPlan {
       }
     }
     switch usualFinalReads {
-    case .never: break
+    case .never, .afterSettling: break
     case .ifThereIsTime:
       let first = end - longestReading(through: scenario.cluster.nodes.count)
       let last = field.inner("stop") == nil ? first - timeout : stop

@@ -16,6 +16,12 @@ package struct CrashTrials: Sendable {
     package let scenario: Scenario
     /// It tells the trial from the others of the run.
     package let name: String
+
+    package var run: Run {
+      var run = Run(scenario, telemetry: .off)
+      run.requiredFaults = .last
+      return run
+    }
   }
 
   /// In the order of their times.
@@ -55,11 +61,6 @@ package struct CrashTrials: Sendable {
 }
 
 extension RunResult {
-  /// The verdict on a trial. Its crash may keep the scenario's own faults from having an effect, which is no shortcoming.
-  package var trialVerdict: Verdict {
-    verdict == .inconclusive && isJudged && recording.faults.last?.hadEffect == true ? .pass : verdict
-  }
-
   /// What failures with one cause are likely to have in common; nil if the run has not failed.
   package var cause: String? {
     let loss = recording.faults.last?.occurrences.last?.losses.first?.prefix { $0 != ";" }

@@ -8,18 +8,22 @@ extension Scenario {
   var expectationsUnderAnyFault: [Expectation] {
     let kept = expectations.filter {
       switch $0 {
-      case .measure, .sometimes, .heals: false
+      case .measure(let bound): bound.measure == .automaticRestarts && bound.direction == .atMost
+      case .sometimes, .heals: false
       default: true
       }
     }
     return kept.isEmpty ? [.safety] : kept
   }
+
+  /// Says which of its expectations a derived scenario does not check; nil if it checks all.
+  package func notice(ofExpectationsMissingIn derived: Scenario) -> String? {
+    let names = expectations.filter { !derived.expectations.contains($0) }.map { "`\($0.name)`" }
+    return names.isEmpty ? nil : "Not checked, because added faults change the result: \(names.listed)."
+  }
 }
 
 extension RunResult {
-  /// The verdict on a run of a hunt. Some of its faults may have had no effect, which is no shortcoming.
-  package var huntVerdict: Verdict { verdict == .inconclusive && isJudged ? .pass : verdict }
-
   /// What a failure looks like, more roughly than its fingerprint says; nil if the run has not failed. Which operation shows a wrong
   /// history is a matter of chance, but the reason that a program gives for its end is not.
   package var symptom: String? {
@@ -28,11 +32,5 @@ extension RunResult {
     }
     guard startedFiles != nil, proof == nil else { return promise }
     return FailureFingerprint(promise: promise, role: "", detail: violations[0].detail).description
-  }
-
-  /// Whether clients were served, and all expectations were judged and have held.
-  var isJudged: Bool {
-    let hasServed = recording.history.isEmpty || recording.history.contains { $0.kind == .outcome(.ok) }
-    return stop == .reached && hasServed && findings.allSatisfy { $0.outcome == .held }
   }
 }

@@ -1,7 +1,9 @@
+import FaultlineExperiments
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineScenarios
+import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
@@ -12,7 +14,8 @@ extension Shrinker {
   mutating func keepPromise() {
     let broken = best.findings.firstIndex { $0.outcome == .violated }
     var scenario = best.scenario
-    if best.violations.isEmpty, let broken {
+    // A default check has no expectation of its own.
+    if best.violations.isEmpty, let broken, broken < scenario.expectations.count {
       scenario.expectations = [scenario.expectations[broken]]
     } else {
       scenario.expectations = [.safety]
@@ -32,7 +35,9 @@ extension Shrinker {
     let duration = best.scenario.duration
     let seen = best.failedAt.map { max(.zero, $0 - best.recording.readyAt) }
     // If the time of the failure is not known, fractions of the duration are tried.
-    let ends = seen.map { [$0 + .milliseconds(1)] } ?? [duration / 4, duration / 2, duration / 4 * 3]
+    // That also holds for a failure in the verify phase, which moves with the end.
+    let isInVerification = usesRealProcesses && seen ?? .zero >= duration
+    let ends = (isInVerification ? nil : seen).map { [$0 + .milliseconds(1)] } ?? [duration / 4, duration / 2, duration / 4 * 3]
     for end in ends where end < duration && end.count > 0 {
       let cut = best.scenario.cut(to: end)
       // Clients that would start after the new end may not be needed.
@@ -47,7 +52,7 @@ extension Shrinker {
     // A measured expectation depends on all operations.
     guard best.scenario.workload != nil, !isMeasured else { return }
     keepProof()
-    let made = best.recording.history.filter { $0.kind == .invoke }.map(\.operation).sorted()
+    let made = best.plannedInvocations.map(\.operation).sorted()
     guard !made.isEmpty else { return }
     let before = best
     if best.scenario.workload?.only != made {
@@ -66,8 +71,8 @@ extension Shrinker {
     guard let proof = best.proof, let end = proof.end, let start = proof.operations.map(\.call).min() else {
       return
     }
-    let invocations = best.recording.history.filter { $0.kind == .invoke }
-    let own = Set(proof.operations.map(\.number))
+    let invocations = best.plannedInvocations
+    let own = Set(proof.operations.map(\.number)).intersection(invocations.map(\.operation))
     let final = own.union(invocations.map(\.operation).filter { $0 >= RequestID.firstFinal })
     let wider = [0, 1, 4].map { (factor: Int64) in
       final.union(
@@ -161,6 +166,14 @@ extension Shrinker {
       takeEach([{ $0.without(node: node) }], "nodes", seeds: 8)
       place -= 1
     }
+  }
+}
+
+extension RunResult {
+  /// The invocations that `workload.only` can leave out. Those of the settle and verify phases always happen.
+  var plannedInvocations: [HistoryEvent] {
+    let end = recovery == nil ? .never : recording.readyAt + scenario.duration
+    return recording.history.filter { $0.kind == .invoke && $0.at < end }
   }
 }
 

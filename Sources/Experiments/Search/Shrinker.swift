@@ -21,7 +21,7 @@ package struct Shrinker {
     init(_ result: RunResult) {
       // A repeating fault counts once for each occurrence.
       faults = result.recording.faults.reduce(0) { $0 + ($1.timed ? 1 : $1.occurrences.count) }
-      operations = result.recording.history.count { $0.kind == .invoke }
+      operations = result.plannedInvocations.count
       nodes = result.scenario.cluster.nodes.count
       duration = result.scenario.duration
     }

@@ -98,6 +98,9 @@ struct CrashesCommand: AsyncParsableCommand {
     guard !meant.isEmpty else {
       throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in that time")
     }
+    if let trial = all.trials.first, let notice = first.scenario.notice(ofExpectationsMissingIn: trial.scenario) {
+      try Terminal.print("\(notice)\n")
+    }
     if count { return }
     let folder = out ?? "results/crashes/\(first.scenario.name)"
     let identity = TrialLog.identity(of: first, at: path, options: Units.text(down.time))
@@ -141,9 +144,9 @@ struct CrashesCommand: AsyncParsableCommand {
     defer { progress.clear() }
     let identity = log.identity
     try await inOrder(count: trials.count, jobs: jobs.count) { number in
-      Self.perform(Run(trials[number].scenario, telemetry: .off)).map { result in
+      Self.perform(trials[number].run).map { result in
         TrialLog.Row(
-          identity: identity, trial: trials[number].name, verdict: result.trialVerdict,
+          identity: identity, trial: trials[number].name, verdict: result.verdict,
           fingerprint: result.fingerprint?.description, cause: result.cause, sentence: result.sentence)
       }
     } take: { _, row in
@@ -193,6 +196,6 @@ struct CrashesCommand: AsyncParsableCommand {
     guard let shrinker else {
       return (trial.scenario, "\(row.sentence), but it has not failed when it was repeated")
     }
-    return (shrinker.scenario, shrinker.best.sentence)
+    return (shrinker.scenario, try shrinker.best.diagnosed().sentence)
   }
 }

@@ -17,10 +17,11 @@ final class Hunt {
 
     init(of order: Corpus.Order, _ result: RunResult) {
       trial = order.trial
-      verdict = result.huntVerdict
+      verdict = result.verdict
       // The last one says why a run has ended early, and the others only that it has.
       let doubts = result.findings.filter { $0.outcome == .inconclusive }
-      let doubt = result.stop == .reached ? doubts.first : doubts.last
+      let serious = doubts.first { Hunt.seriousDoubts.contains($0.name) }
+      let doubt = serious ?? (result.stop == .reached ? doubts.first : doubts.last)
       let otherwise = result.stop == .reached ? "no operation succeeded" : "the run did not end"
       let reason = doubt.map { "\($0.name): \($0.detail)" } ?? otherwise
       sentence = verdict == .pass ? "" : verdict == .inconclusive ? reason : result.sentence
@@ -32,6 +33,9 @@ final class Hunt {
       marks = result.marks
     }
   }
+
+  /// One inconclusive run for such a reason makes the hunt inconclusive, because it may hide a dead or corrupt server.
+  static let seriousDoubts = [Finding.liveness, Finding.client, "eventually"]
 
   /// The most runs that can be under way.
   private static let longestLag = 512
@@ -69,7 +73,7 @@ final class Hunt {
     news.reduce(&first)
     calmBehaviors = first.behaviors
     news.add(first)
-    self.corpus.learn(first, verdict: calm.huntVerdict)
+    self.corpus.learn(first, verdict: calm.verdict)
     for mark in calm.marks { marks[mark.name] = mark.count > 0 }
     let own = Set(log.own.map(\.trial))
     for (number, row) in rows {
@@ -92,7 +96,11 @@ final class Hunt {
   var isFutile: Bool { corpus.isFutile(after: calm) }
 
   /// The number of events after which a run is given up.
-  var budget: UInt64 { max(calm.events * 30, 1_000_000) }
+  var budget: UInt64 {
+    // Real programs may need the settle limit, and once more for the final reads.
+    let settling = calm.recovery == nil ? 0 : 2 * calm.scenario.settle.limit.count / max(1, calm.end.nanoseconds)
+    return max(calm.events * UInt64(30 + min(settling, 10_000)), 1_000_000)
+  }
 
   var progress: String {
     let counts = [(log.rows.count, "run"), (news.behaviors.count, "behavior"), (failures.count, "failure")]

@@ -106,7 +106,8 @@ struct HuntCommand: AsyncParsableCommand {
     guard run.scenario.cluster.program.processes?.isRealTime != true else {
       throw CommandError(.badInput, "\(path): the processes run in real time, so that no finding could be repeated")
     }
-    let points = try variations(of: run.scenario).map { scenario, settings in
+    let variations = try variations(of: run.scenario)
+    let points = variations.map { scenario, settings in
       HuntPoint(scenario.changed { $0.seed = run.seed }, settings: settings)
     }
     guard !points.contains(where: \.lacksWorkload) else {
@@ -125,6 +126,11 @@ struct HuntCommand: AsyncParsableCommand {
     if points.count > 1 { own += " The \(points.count) points of its sweep share the time." }
     if points.contains(where: \.changesWorkload) {
       own += " Some runs change the workload, so that a stale read is more likely to show."
+    }
+    let notices = zip(variations, points).compactMap { $0.0.notice(ofExpectationsMissingIn: $1.calm) }
+    for notice in notices.distinct { own += " \(notice)" }
+    if points.contains(where: { $0.calm.recovery != nil && $0.calm.workload?.hasFinalReads == true }) {
+      own += " Runs that stop the clients early or shorten their timeout do not check the time bound of `recovers`."
     }
     Terminal.tell(
       "Hunting in \(run.scenario.name), from \(times[0]) to \(times[1]) of each run, with \(names.joined(separator: ", ")).\(own)\n"
@@ -153,7 +159,7 @@ struct HuntCommand: AsyncParsableCommand {
     }
     var result = try perform()
     // A program that checks its own code notices the probes.
-    if result.huntVerdict != .pass, !result.files.isEmpty {
+    if result.verdict != .pass, !result.files.isEmpty {
       corpus.isGuided = false
       let plain = try perform()
       corpus.isGuided = plain.digest == result.digest
@@ -167,7 +173,7 @@ struct HuntCommand: AsyncParsableCommand {
     if let reason = result.notRepeatable {
       Terminal.tell("warning: findings may not be repeatable, because \(reason)\n")
     }
-    guard result.huntVerdict == .inconclusive else { return result }
+    guard result.verdict == .inconclusive else { return result }
     throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "Without a fault, \(result.summary().headline)")
   }
 

@@ -80,12 +80,26 @@ struct HuntReport {
     var text =
       "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(hunt.calmBehaviors.count) of them without faults, "
     text += "and \(late) new in the second half of the runs. \(outlook)\n"
+    if hunt.calm.recovery != nil { text += effects }
     let missed = hunt.marks.filter { !$0.value && !MarkCount.isProperty($0.key) }.keys.sorted()
     // Most of the rare events that all programs have are about simulated disks and links.
     if !missed.isEmpty, !hunt.calm.scenario.cluster.program.kind.usesRealProcesses {
       text += "Never met: \(missed.joined(separator: ", ")).\n"
     }
     return text
+  }
+
+  private var failovers: Int { rows.reduce(0) { $0 + ($1.row.lesson?.failovers ?? 0) } }
+
+  /// What the faults have done to real programs.
+  private var effects: String {
+    let effective = rows.count { $0.row.lesson?.hadFault == true }
+    let restarts = rows.reduce(0) { $0 + ($1.row.lesson?.restarts ?? 0) }
+    var counts = [HumanFormat.count(UInt64(restarts), "automatic restart")]
+    if hunt.calm.scenario.cluster.program.settings.findsLeader {
+      counts.insert(HumanFormat.count(UInt64(failovers), "failover"), at: 0)
+    }
+    return "Faults had an effect in \(HumanFormat.count(UInt64(effective), "run")), with \(counts.listed).\n"
   }
 
   /// Writes the list of the functions that no run has called, and returns a sentence about it.
@@ -116,10 +130,7 @@ struct HuntReport {
     guard let row = groups.max(by: { $0.count < $1.count })?.first, let trial = row.unjudged else { return "" }
     let command = try write(
       hunt.corpus.points[trial.point].scenario(of: trial), as: "inconclusive", comment: row.sentence)
-    let text = "The most frequent reason for an inconclusive run is like this one: \(row.sentence).\n  \(command)\n"
-    let isLivenessChecked = hunt.calm.findings.contains { $0.name == "recovers" }
-    guard !isLivenessChecked, row.sentence.hasPrefix(FaultlineOutcomes.Finding.service) else { return text }
-    return text + "With the expectation `recovers`, a cluster that stops serving would be a finding.\n"
+    return "The most frequent reason for an inconclusive run is like this one: \(row.sentence).\n  \(command)\n"
   }
 
   private func doubts(_ verdicts: [Verdict: Int]) -> [String] {
@@ -133,6 +144,17 @@ struct HuntReport {
     }
     if verdicts[.violation] != nil, starts.isEmpty {
       doubts.append("The faults of the failed runs are missing; use --again.")
+    }
+    let unsettled = rows.filter { _, row in
+      row.verdict == .inconclusive && Hunt.seriousDoubts.contains { row.sentence.hasPrefix("\($0): ") }
+    }
+    if let (number, row) = unsettled.first {
+      doubts.append("\(HumanFormat.count(UInt64(unsettled.count), "run")) may hide a failure, such as run \(number): \(row.sentence).")
+    }
+    if failovers == 0, hunt.corpus.points.contains(where: \.expectsFailover) {
+      doubts.append(
+        "No other node has ever become the leader, so no failover was tested. Use a longer `duration` or shorter election "
+          + "timeouts. If the system has no automatic failover, set `settle: {skip: [failover]}`.")
     }
     guard isJudged else { return doubts + ["Too few runs could be judged."] }
     if !rows.contains(where: { $0.row.lesson?.hadFault == true }) {
@@ -214,11 +236,10 @@ struct HuntReport {
   }
 
   private func keep(_ finding: Finding, as name: String) throws -> JUnitXML.Case {
-    let (scenario, sentence) = (
-      finding.result.scenario, "\(finding.result.scenario.name) \(finding.result.sentence)"
-    )
+    let scenario = finding.result.scenario
+    let result = try Run(scenario).perform(isDrawn: true).diagnosed()
+    let sentence = "\(scenario.name) \(result.sentence)"
     let command = try write(scenario, as: name, comment: sentence)
-    let result = try Run(scenario).perform(isDrawn: true)
     let summary = result.summary(version: Version.current, replay: command)
     let files = try RunStore(root: "\(folder)/\(name)").keep(
       result, summary, draws: result.events <= Run.mostDrawnEvents)

@@ -69,7 +69,7 @@ struct ReplayCommand: AsyncParsableCommand {
     if Interruption.isRequested { throw ExitCode.interrupted }
     if let drift = follower?.drift { throw Self.error(drift, folder) }
     guard let result else { throw ExitCode.interrupted }
-    try finish(result, folder, start.elapsed)
+    try finish(result.diagnosed(), folder, start.elapsed)
   }
 
   private func announce(_ folder: RunFolder) {

@@ -90,7 +90,8 @@ struct Runner {
     do {
       result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
         isDrawn: store != nil && !command.noReport, progress: display.follow(scenario), log: log,
-        output: output?.append)
+        output: output?.append
+      ).diagnosed()
     } catch {
       display.clear()
       if let output { Terminal.tell("\(output.path) has the output up to the interruption.\n") }

@@ -75,7 +75,7 @@ struct ShrinkCommand: ParsableCommand {
     searchEnd = end
     if pin { shrinker.pin() }
     line.clear()
-    let sentence = sentence(of: shrinker.best)
+    let sentence = sentence(of: (try? shrinker.best.diagnosed()) ?? shrinker.best)
     let command = Invocation.command(["run", file])
     let head = story(shrinker, scenario.name, seed, start.elapsed) + ["", command]
     try OutputFile.prepare(file)

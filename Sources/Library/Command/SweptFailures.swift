@@ -40,7 +40,7 @@ struct SweptFailures {
         let run = Run(
           try ScenarioReader.read(text: text, file: group.scenario), seed: UInt64(clamping: group.seed))
         let start = ContinuousClock.now
-        let result = try run.perform(isDrawn: true, progress: { _ in !Interruption.isRequested })
+        let result = try run.perform(isDrawn: true, progress: { _ in !Interruption.isRequested }).diagnosed()
         let summary = result.summary(version: Version.current, wall: start.elapsed, replay: group.replay)
         _ = try store.keep(
           result, summary, draws: result.events <= Run.mostDrawnEvents,

@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineScenarios
 import FaultlineTelemetry
 import FaultlineWorld
 
@@ -12,7 +13,8 @@ protocol HostRole: AnyObject {
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)]
   /// When `advance` has to be called, on the host's monotonic clock.
   var deadline: Instant { get }
-  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) throws
+  /// - Parameter probe: nil for an operation of the workload.
+  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext)
   /// Starts and ends processes, and takes their output. It is called at the deadline, and after each turn of the machine.
   func advance(on host: MachineHost) throws
@@ -32,7 +34,7 @@ extension HostRole {
       ]
   }
 
-  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) {
+  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
     preconditionFailure("only clients are given operations")
   }
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {}
@@ -40,7 +42,7 @@ extension HostRole {
 }
 
 final class IdleRole: HostRole {
-  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) {
+  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
     host.effects.append(.reply(request, .failed("the client does not run")))
   }
 }
@@ -66,7 +68,10 @@ struct Statements {
   /// For each health check that has ended, why it has failed; nil if it has passed.
   var health: [String?] = []
   /// How a server has ended that is going to be restarted.
-  var exit: String?
+  var exit: (reason: ProcessExit.Reason, detail: String)?
+  /// How a command has ended that is not restarted.
+  var finish: String?
+  var hasStartedServer = false
   /// Why something could not be understood, in words that follow the name of the host.
   var complaints: [String] = []
 }

@@ -1,4 +1,5 @@
 import FaultlineNode
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
@@ -18,6 +19,9 @@ package struct MachineChecker: ProgramChecker {
   /// The hosts that have data beside their disks.
   private var spared: [(host: MachineHost, sentence: String)] = []
   private var readyAt: Instant?
+  /// The node with the latest claim to lead, and the claim of each node that has one.
+  private var leader: Int?
+  private var claims: [Int: UInt64] = [:]
   /// Any host, for what all of them share.
   private var host: MachineHost?
   package var processes: ProcessReport? { report }
@@ -33,6 +37,11 @@ package struct MachineChecker: ProgramChecker {
     let host = program.host
     self.host = host
     if readyAt == nil, host.life.isReady { readyAt = now }
+    if process < host.cluster.nodes {
+      observeServer(input, on: host, at: now)
+    } else {
+      observeClient(input, effects, on: host, at: now)
+    }
     ledger.take(exchange(&host.statements, with: Statements()), of: host, at: now, &report)
     if host.capturesPackets { capture(effects, at: now) }
     for var point in exchange(&host.observer.crashPoints, with: []) {
@@ -57,11 +66,40 @@ package struct MachineChecker: ProgramChecker {
       switch failure.cause {
       case .program(let invariant):
         report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)
+      case .client: report.giveUp("the client is broken: \(detail)", as: Finding.client)
       case .limit(let limit): report.meet(limit: limit, at: now, detail)
       }
     }
     if let failure = host.life.failure { report.giveUp(failure) }
     maelstrom?.observe(input, effects, host, at: now, &report)
+  }
+
+  private mutating func observeServer(_ input: Input<Watched>, on host: MachineHost, at now: Instant) {
+    let hasStarted = if case .started = input { true } else { host.statements.hasStartedServer }
+    if hasStarted {
+      host.startedAt = now
+      host.ledger.witness?.observeServerStart(at: now)
+      report.lastServerStart = now
+    }
+    guard let status = host.role?.status, status.has(0) else { return }
+    guard claims.updateValue(status.epoch, forKey: host.index) != status.epoch else { return }
+    if readyAt != nil, leader != nil, leader != host.index { report.failovers += 1 }
+    leader = host.index
+  }
+
+  private func observeClient(
+    _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: MachineHost, at now: Instant
+  ) {
+    if case .request(let request, let operation) = input { host.ledger.begin(operation, request, by: host.index, at: now) }
+    effects.items.lendEach { effect in
+      switch effect {
+      case .begin(let request, let operation): host.ledger.begin(operation.value, request, by: host.index, at: now)
+      case .reply(let request, let outcome): host.ledger.end(request, with: outcome)
+      case .send(.packet(let message), _, _, _):
+        if [.syn, .datagram].contains(message.packet.kind) { host.ledger.lastDials[host.index] = now }
+      default: break
+      }
+    }
   }
 
   private mutating func capture(_ effects: borrowing Effects<Watched>, at now: Instant) {
@@ -74,12 +112,15 @@ package struct MachineChecker: ProgramChecker {
 
   package mutating func observeCrash(process: Int, at now: Instant) {
     settingUp[process] = nil
+    host?.ledger.dropOperations(of: process)
+    host?.ledger.witness?.observeCrash()
     maelstrom?.observeCrash(of: process)
   }
 
   package mutating func observeForgetting(process: Int) {}
 
   package mutating func finish(at end: Instant) {
+    if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host { report.missedPlaces = host.places.doubts { host.cluster.names[$0.index] } }
     report.doubts += (maelstrom?.doubts(at: end) ?? []) + ledger.doubts + (host?.life.doubts ?? [])
     report.doubts += host?.life.volumes.doubts ?? []
@@ -95,7 +136,16 @@ package struct MachineChecker: ProgramChecker {
   package static func run(_ simulation: inout Simulation<Watched, Self>, until end: Instant, budget: UInt64)
     -> StopReason
   {
-    simulation.run(until: end, budget: budget)
+    guard let phases = (simulation.plan.system as? MachineSystem)?.phases else {
+      preconditionFailure("real programs run on machines")
+    }
+    for _ in 0..<budget {
+      let stop = simulation.run(until: end, budget: 1)
+      let isAtEnd = stop == .reached && simulation.now == simulation.end
+      if isAtEnd || stop == .budget && phases.hasNews { phases.advance(&simulation) }
+      guard stop == .budget else { return stop }
+    }
+    return .budget
   }
 
   // MARK: Measures
@@ -114,7 +164,7 @@ package struct MachineChecker: ProgramChecker {
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    maelstrom?.figures(live: live, history, until: end) ?? []
+    maelstrom?.figures(live: live, history, until: end) ?? [Figures(.automaticRestarts, [Double(report.exits.count)])]
   }
 
   package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {

@@ -1,6 +1,8 @@
+import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineProcesses
+import FaultlineStorage
 import FaultlineWorld
 
 /// What a host offers to its role and its tasks.
@@ -61,6 +63,33 @@ extension MachineHost {
     return request
   }
 
+  /// Passes an operation of the workload to the client.
+  func send(_ operation: Operation, _ request: RequestID) throws {
+    let replacement = ledger.witness?.replacement(for: operation)
+    if let replacement { effects.append(.begin(request, Boxed(replacement))) }
+    try role?.begin(replacement ?? operation, request, nil, on: self)
+  }
+
+  func send(_ probe: Probe) throws {
+    effects.append(.begin(probe.request, Boxed(probe.operation)))
+    try role?.begin(probe.operation, probe.request, probe, on: self)
+  }
+
+  /// Tells from the sentence of a loss whether a power loss may cause it; nil if it may cause any.
+  var mayLose: ((String) -> Bool)? {
+    allowedLosses.map { [name] allowed in { allowed.contains(CrashState.Loss.subject(of: "\(name): \($0)")) } }
+  }
+
+  /// Takes a line from the library or the file for assertions.
+  func take(statement line: String) throws {
+    guard !ProgramAssertion.isBookkeeping(line) else { return takeGuidance(in: line) }
+    try log(line)
+    (role as? ServerNode)?.read(line, on: self)
+    life.template?.take(line, on: self)
+    guard !takeAssertion(in: line), Value(line: line) == nil else { return }
+    statements.assertions.append(.malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
+  }
+
   /// Takes the assertion that a line of output states. Returns false if it is about something else.
   @discardableResult
   func takeAssertion(in line: String) -> Bool {
@@ -116,10 +145,12 @@ extension MachineHost {
   /// Ends the incarnation after the end of its program.
   ///
   /// - Parameter subject: words before the description of the end.
-  func exit(after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, subject: String = "") throws {
+  func exit(after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, isWorkDone: Bool = false, subject: String = "") throws {
     guard isAllowed || hasDiskError, end.limit == nil else {
       throw failure(after: end, of: process, subject: subject)
     }
+    let detail = isWorkDone ? "\(end)" : failure(after: end, of: process, subject: subject).detail
+    statements.exit = (isWorkDone ? .workDone : hasDiskError ? .diskError : .failure, detail)
     try log("(the process \(end))", isHighlighted: true)
     throw AllowedExit()
   }

@@ -38,6 +38,9 @@ final class MachineHost: @unchecked Sendable {
   var observer = MachineObserver()
   var places = WatchedPlaces()
   var life = ClusterLife()
+  var ledger = ServiceLedger()
+  /// As in `Scenario`.
+  var allowedLosses: Set<String>?
   /// Where the disk is copied at each crash; nil if it is not.
   var crashFolder: String?
   /// The stacks of the processes that have crashed since then.
@@ -85,6 +88,14 @@ final class MachineHost: @unchecked Sendable {
   /// When the machine has to run next.
   var runAt = Instant.never
   private var timerAt = Instant.never
+  /// What a client sends in its next step, and how long its processes wait before their next turn.
+  var probe: Probe?
+  var pause: Nanoseconds?
+  private var pausedUntil = Instant.zero
+  /// When its server last started, on the simulation's clock.
+  var startedAt = Instant.zero
+  /// Whether it accepted connections when an incarnation ended.
+  private(set) var hasListened = false
   var recentOutput = RecentOutput()
   var dispensableCalls = DispensableCalls()
   var flood = (second: Int64(0), lines: 0)
@@ -198,12 +209,13 @@ final class MachineHost: @unchecked Sendable {
     disk?.clock = time
     defer { copyDisk(as: "disk-after-crash") }
     guard let disk else { return [] }
-    return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: life.isInUse($0)) }
-      + disk.losePower(keeping: survival)
+    return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: life.isInUse($0), mayLose: mayLose) }
+      + disk.losePower(keeping: survival, mayLose: mayLose)
   }
 
   /// Kills all processes, and returns the packets that close their connections.
   func end(losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
+    if network.stack.acceptsConnections { hasListened = true }
     role = nil
     for task in exchange(&tasks, with: []) { task.end(on: self) }
     disk?.endProcesses()
@@ -298,7 +310,7 @@ final class MachineHost: @unchecked Sendable {
     case .timerFired(Self.timer): timerAt = .never
     case .timerFired: runAt = clock
     case .writeCompleted(let token), .writeFailed(let token): finish(token)
-    case .request(let request, let operation): try role?.begin(operation, request, on: self)
+    case .request(let request, let operation): try send(operation, request)
     case .admin(let command): (command as? Order).map(carryOut)
     case .undelivered(.line, _), .connectionClosed, .workDone, .resources: break
     }
@@ -329,12 +341,15 @@ final class MachineHost: @unchecked Sendable {
 
   private func run(_ context: inout StepContext) throws {
     guard role != nil else { return }
+    if let probe = exchange(&probe, with: nil) { try send(probe) }
+    if let pause = exchange(&pause, with: nil) { pausedUntil = clock + pause }
     if deadline <= clock { try advance() }
-    guard let machine else { return }
+    guard let machine else { return runAt = .never }
     if virtual?.wakeSockets() == true { runAt = clock }
     // The processes run before packets are sent, so that their answers carry the acknowledgments.
     var isHalted = false
     repeat {
+      runAt = max(runAt, pausedUntil)
       if runAt <= clock {
         let turn = machine.run(monotonic: clock.nanoseconds, wall: context.shownWall.nanoseconds)
         runAt = turn.next.map(Instant.init(nanoseconds:)) ?? .never
@@ -361,16 +376,6 @@ final class MachineHost: @unchecked Sendable {
   private func advance() throws {
     try role?.advance(on: self)
     if !tasks.isEmpty { tasks = try tasks.filter { try $0.advance(on: self) } }
-  }
-
-  /// Takes a line from the library or the file for assertions.
-  private func take(statement line: String) throws {
-    guard !ProgramAssertion.isBookkeeping(line) else { return takeGuidance(in: line) }
-    try log(line)
-    (role as? ServerNode)?.read(line, on: self)
-    life.template?.take(line, on: self)
-    guard !takeAssertion(in: line), Value(line: line) == nil else { return }
-    statements.assertions.append(.malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
   }
 
   private func setTimer() {

@@ -32,10 +32,12 @@ package struct MachineProgram: Program {
 }
 
 extension Scenario {
-  /// - Parameter role: makes what runs on the host with this index in one incarnation, with a variant or without.
+  /// - Parameters:
+  ///   - routes: the ways in which clients reach the servers, all of which are verified at the end.
+  ///   - role: makes what runs on the host with this index in one incarnation, with a variant or without.
   func plan<Variant: Sendable>(
     seed: UInt64, hosts: [MachineHost], variants: [Variant], _ requests: Arrivals<Generator>?,
-    _ telemetry: TelemetryPlan,
+    routes: [Route], _ telemetry: TelemetryPlan,
     role: @escaping @Sendable (Int, Variant?) -> any HostRole
   ) -> SimulationPlan<MachineProgram> {
     func programs(_ variant: Variant?) -> [MachineProgram] {
@@ -46,7 +48,11 @@ extension Scenario {
     let changesFiles = faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
     let needsModel = listsPoints || changesFiles || faults.contains { $0.place?.needsUnsynced == true }
     let probes = telemetry.knownBehaviors.map(FunctionProbes.init)
+    let ledger = ServiceLedger(workload?.operations.base)
+    if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true { ledger.witness = LossWitness() }
     for host in hosts {
+      host.ledger = ledger
+      host.allowedLosses = allowedLosses
       host.logsCalls = telemetry.logsCalls
       host.places = places
       host.observer = MachineObserver(of: NodeID(UInt32(host.index)), places)
@@ -61,7 +67,11 @@ extension Scenario {
     }
     var plan = plan(seed: seed, programs: programs(nil), workload: requests, telemetry)
     plan.variants = variants.map(programs)
-    plan.system = MachineSystem(hosts)
+    let verifier = workload.map { workload -> any ServiceVerifier in
+      guard let generator = requests?.source else { return ReportedVerifier(hosts) }
+      return WorkloadVerifier(self, workload, generator, seed: seed, hosts: hosts, routes: routes)
+    }
+    plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts, verifier: verifier))
     return plan
   }
 }
@@ -100,11 +110,15 @@ package enum MachineMessage: WireMessage {
   }
 }
 
-/// The hosts of a run, as the simulation sees them while their processes are down.
-final class MachineSystem: OperatingSystem {
+/// The hosts of a run, as the simulation sees them while their processes are down. It uses them from one thread.
+final class MachineSystem: OperatingSystem, @unchecked Sendable {
   let hosts: [MachineHost]
+  let phases: RunPhases
 
-  init(_ hosts: [MachineHost]) { self.hosts = hosts }
+  init(_ hosts: [MachineHost], _ phases: RunPhases) {
+    self.hosts = hosts
+    self.phases = phases
+  }
 
   func end(process: Int, losesPower: Bool) -> [(message: MachineMessage, to: Endpoint)] {
     hosts[process].end(losesPower: losesPower)

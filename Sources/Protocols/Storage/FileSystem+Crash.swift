@@ -26,6 +26,12 @@ package struct CrashState: Sendable {
     package let isTorn: Bool
     /// `the rename of a.tmp to a was undone: the folder was not synced`
     package let sentence: String
+
+    /// The part of a loss's sentence that names the file or the change, without sizes and times.
+    package static func subject(of sentence: String) -> String {
+      let end = sentence.ranges(of: " was undone").last ?? sentence.ranges(of: " has ").last
+      return String(sentence[..<(end?.lowerBound ?? sentence.endIndex)])
+    }
   }
 
   package fileprivate(set) var names: [FileSystem.Entry: FileSystem.Node]
@@ -35,6 +41,8 @@ package struct CrashState: Sendable {
   package fileprivate(set) var losses: [Loss] = []
   /// Equal for two states of one file system in which the same changes have survived, also at different moments.
   package fileprivate(set) var identity: UInt64
+  /// Indices into the journal, ascending.
+  fileprivate var lostRecords: [Int] = []
 }
 
 extension FileSystem {
@@ -63,21 +71,48 @@ extension FileSystem {
     }
   }
 
-  /// - Parameter base: the part of the paths in messages that goes without saying, such as `data/`.
-  package func crash(keeping survival: Survival, base: String = "") -> CrashState {
+  /// - Parameters:
+  ///   - base: the part of the paths in messages that goes without saying, such as `data/`.
+  ///   - mayLose: gets the sentence of each loss that `survival` causes, and returns false to keep that data instead.
+  package func crash(keeping survival: Survival, base: String = "", mayLose: ((String) -> Bool)? = nil) -> CrashState {
     var system = self
     system.writeBack()
+    let state = system.state(keeping: survival, base)
+    return mayLose.map { system.reduced(state, base, to: $0) } ?? state
+  }
+
+  private func state(keeping survival: Survival, _ base: String) -> CrashState {
     var dice = Dice(survival: survival)
-    var state = system.state(by: &dice, base)
-    guard case .part = survival, !system.isClean else { return state }
+    var state = state(by: &dice, base)
+    guard case .part = survival, !isClean else { return state }
     // With few changes, chance would mostly give one of the two states that have names of their own.
     let ends = [Survival.nothing, .everything].map { survival in
       var dice = Dice(survival: survival)
-      return system.state(by: &dice, base)
+      return self.state(by: &dice, base)
     }
     for _ in 0..<6 where ends.contains(where: { $0.names == state.names && $0.contents == state.contents }) {
-      state = system.state(by: &dice, base)
+      state = self.state(by: &dice, base)
     }
+    return state
+  }
+
+  /// The state with only some of its losses. A journal also loses all records after a lost one.
+  private func reduced(_ full: CrashState, _ base: String, to mayLose: (String) -> Bool) -> CrashState {
+    let lost = full.lostRecords.filter { loss(ofRecord: $0, base).map { mayLose($0.sentence) } ?? false }
+    let kept =
+      rules.hasJournal
+      ? Array(0..<(lost.first ?? journal.count)) : withPrerequisites(journal.indices.filter { !lost.contains($0) })
+    var state = CrashState(names: durableNames, identity: 0)
+    for (entry, node) in kept.flatMap({ journal[$0].entries }) { state.names[entry] = node }
+    for (node, remains) in full.contents.sorted(by: { $0.key < $1.key }) {
+      if let file = files[node], let loss = loss(of: node, file, leaving: remains, base), mayLose(loss.sentence) {
+        state.contents[node] = remains
+        state.losses.append(loss)
+      } else {
+        state.contents[node] = content(of: node)
+      }
+    }
+    state.losses += lost.compactMap { loss(ofRecord: $0, base) }
     return state
   }
 
@@ -104,18 +139,22 @@ extension FileSystem {
       state.identity &+= identity
       if named.contains(node), let loss = loss(of: node, file, leaving: content, base) { state.losses.append(loss) }
     }
-    for place in Set(journal.indices).subtracting(kept).sorted() where !journal[place].words.isEmpty {
-      // That a temporary file was never created explains nothing.
-      let entries = journal[place].entries
-      if entries.count == 1, let node = entries[0].node, names[entries[0].entry] != node { continue }
-      let words = journal[place].words.split(separator: " ").map {
-        $0.dropFirst($0.starts(with: base) ? base.count : 0)
-      }
-      let sentence = "\(words.joined(separator: " ")) was undone: the folder was not synced"
-      state.losses.append(CrashState.Loss(at: journal[place].at, isTorn: false, sentence: sentence))
-    }
+    state.lostRecords = Set(journal.indices).subtracting(kept).sorted()
+    state.losses += state.lostRecords.compactMap { loss(ofRecord: $0, base) }
     state.losses = state.losses.enumerated().sorted { ($0.1.at, $0.0) > ($1.1.at, $1.0) }.map(\.element)
     return state
+  }
+
+  private func loss(ofRecord place: Int, _ base: String) -> CrashState.Loss? {
+    let record = journal[place]
+    guard !record.words.isEmpty else { return nil }
+    // That a temporary file was never created explains nothing.
+    if record.entries.count == 1, let node = record.entries[0].node, names[record.entries[0].entry] != node {
+      return nil
+    }
+    let words = record.words.split(separator: " ").map { $0.dropFirst($0.starts(with: base) ? base.count : 0) }
+    let sentence = "\(words.joined(separator: " ")) was undone: the folder was not synced"
+    return CrashState.Loss(at: record.at, isTorn: false, sentence: sentence)
   }
 
   /// Chooses the size of a file, and then a version of each sector.

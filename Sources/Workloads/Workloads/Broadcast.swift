@@ -27,6 +27,7 @@ package struct Broadcast: Workload {
     set.operation(number: number, choices: choices)
   }
 
+  package func missingData(in history: History) -> Anomaly? { self.set.missingData(in: history) }
   package func check(_ history: History) -> WorkloadVerdict { set.check(history) }
 }
 

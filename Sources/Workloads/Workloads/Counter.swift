@@ -32,10 +32,17 @@ package struct Counter: Workload {
   }
 
   package func check(_ history: History) -> WorkloadVerdict {
-    anomaly(in: history).map { .violated($0) } ?? .results(of: history)
+    anomaly(in: history, isCurrent: { $0.isCurrent && !isEventual }).map { .violated($0) } ?? .results(of: history)
   }
 
-  private func anomaly(in history: History) -> Anomaly? {
+  package func missingData(in history: History) -> Anomaly? {
+    guard isEventual else { return nil }
+    let latest = history.latestFinalReads.map(\.number)
+    return anomaly(in: history) { latest.contains($0.number) }
+  }
+
+  /// - Parameter isCurrent: whether a read has to include all acknowledged additions.
+  private func anomaly(in history: History, isCurrent: (Call) -> Bool) -> Anomaly? {
     var possible = Amounts()
     var acknowledged = Amounts()
     // For each open read, what it has to contain.
@@ -46,7 +53,7 @@ package struct Counter: Workload {
       case (.addAmount, nil): possible.add(amount)
       case (.addAmount, .ok): acknowledged.add(amount)
       case (.addAmount, .fail): possible.add(amount, times: -1)
-      case (.readCounter, nil): if call.isCurrent, !isEventual { owed[call.place] = acknowledged }
+      case (.readCounter, nil): if isCurrent(call) { owed[call.place] = acknowledged }
       case (.readCounter, .ok):
         let certain = owed.removeValue(forKey: call.place) ?? Amounts()
         let least = certain.positive + possible.negative

@@ -7,18 +7,28 @@ extension Workload {
   ///
   /// A write of unknown outcome can take effect between two of them. So a difference counts only if there is no such write, or if the
   /// first server has answered the same before and after the other one.
-  package func compareReplicas(in events: [HistoryEvent]) -> HistoryVerdict<String> {
+  ///
+  /// - Parameter first: the number of the first final read that counts.
+  package func compareReplicas(in events: [HistoryEvent], from first: UInt64 = RequestID.firstFinal) -> HistoryVerdict<String> {
     typealias Answer = (server: Value, value: Value, from: Instant, until: Instant)
     var (answers, requests) = ([[Value?]: [Answer]](), [[Value?]]())
     var open: [UInt64: HistoryEvent] = [:]
-    for event in events where event.operation >= RequestID.firstFinal {
+    // A read that has failed counts as missing until it is repeated with success.
+    var missing: Set<[Value?]> = []
+    for event in events where event.operation >= first {
       guard let invocation = open.updateValue(event, forKey: event.operation) else { continue }
-      guard event.kind == .outcome(.ok) else { return .inconclusive("not checked: a final read did not succeed") }
+      let read = [invocation["key"], invocation["value"], invocation["server"]]
+      guard event.kind == .outcome(.ok) else {
+        missing.insert(read)
+        continue
+      }
+      missing.remove(read)
       guard let server = event["server"] ?? invocation["server"] else { continue }
       let request = [invocation["key"], invocation["value"]]
       if answers[request] == nil { requests.append(request) }
       answers[request, default: []].append((server, canonical(event["value"] ?? .null), invocation.at, event.at))
     }
+    guard missing.isEmpty else { return .inconclusive("not checked: a final read did not succeed") }
     let servers = Set(answers.values.joined().map(\.server)).count
     guard servers > 1 else {
       return .inconclusive("not checked: the final reads went through fewer than two servers")

@@ -29,6 +29,10 @@ package struct FullSet: Workload {
       ? Operation(.readSet) : Operation(.addElement, value: .integer(Int64(number)))
   }
 
+  package func missingData(in history: History) -> Anomaly? {
+    allowsStaleReads ? self.set.missingData(in: history) : nil
+  }
+
   private struct Element {
     let addition: Call
     /// The operation that ended first of those that prove its presence.

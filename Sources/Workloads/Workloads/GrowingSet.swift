@@ -27,6 +27,18 @@ package struct GrowingSet: Workload {
     anomaly(in: history).map { .violated($0) } ?? .results(of: history)
   }
 
+  package func missingData(in history: History) -> Anomaly? {
+    let additions = history.calls.filter { $0.operation.function == add && $0.isOK }
+    for read in history.latestFinalReads {
+      let elements = Set(read.outcome?.value?.elements ?? [])
+      let lost = additions.first { $0.end < read.call && !elements.contains($0.operation.value ?? .null) }
+      guard let lost else { continue }
+      let words = "still lacks the acknowledged element \(lost.operation.value ?? .null) after settling"
+      return Anomaly("no-element-is-lost", read, words, besides: [lost])
+    }
+    return nil
+  }
+
   private func anomaly(in history: History) -> Anomaly? {
     let adds = [add] + otherFunctions
     // For each element, its additions that have not certainly failed.

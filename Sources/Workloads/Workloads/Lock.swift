@@ -24,6 +24,7 @@ package struct Lock: Workload {
   private let isFenced: Bool
 
   package var functions: [Function] { [.acquire, .release] }
+  package var probedFunctions: [Function] { [.acquire] }
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
     Operation(choices.draw(for: number, 0, below: 2) == 0 ? .acquire : .release)

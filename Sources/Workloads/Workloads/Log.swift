@@ -23,6 +23,7 @@ package struct Log: Workload {
   package var name: String { "kafka" }
   package var keys: [Key<Self>] { [Key("keys", \.logs, .keys, "The number of logs.")] }
   package var functions: [Function] { [.send, .poll, .commitOffsets, .listOffsets] }
+  package var probedFunctions: [Function] { [.send, .poll, .listOffsets] }
   /// A server may limit the messages of a poll, so only an empty one shows the end. Of several, some client gets a second one.
   package func finalReads(after operations: UInt64) -> [Operation] {
     Array(repeating: Operation(.poll, value: names), count: Int(min(operations, 8)))

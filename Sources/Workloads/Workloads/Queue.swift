@@ -33,6 +33,14 @@ package struct Queue: Workload {
       ? Operation(.enqueue, value: .integer(Int64(number))) : Operation(.dequeue)
   }
 
+  package var probedFunctions: [Function] { [.enqueue, .dequeue] }
+
+  /// A broker delivers an unacknowledged element again only after a timeout.
+  package func missingData(in history: History) -> Anomaly? {
+    guard isAtLeastOnce, case .violated(let anomaly) = check(history) else { return nil }
+    return anomaly.invariant == "no-element-is-lost" ? anomaly : nil
+  }
+
   package func check(_ history: History) -> WorkloadVerdict {
     // The elements form a multiset, since Jepsen's tests may enqueue a value again.
     var (attempts, deliveries) = ([Value: Int](), [Value: [Call]]())

@@ -20,6 +20,7 @@ extension Function {
 package struct Watch: Workload {
   package var name: String { "watch" }
   package var functions: [Function] { [.putWatched, .deleteWatched, .compact, .watch] }
+  package var probedFunctions: [Function] { [.putWatched] }
   package var otherFunctions: [Function] { [Function("write", of: "watch"), Function("final-watch", of: "watch")] }
   package var needsFinalReads: Bool { true }
   package var hasPlainReads: Bool { false }

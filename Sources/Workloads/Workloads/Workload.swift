@@ -31,6 +31,12 @@ package protocol Workload: Hashable, Sendable {
   func remember(_ operation: Operation, _ outcome: Outcome, in memory: inout [String: Value])
   /// The checker. A violation is the first answer that no correct system gives.
   func check(_ history: History) -> WorkloadVerdict
+  /// For a workload that allows late delivery: acknowledged data that the latest final reads lack. Verification repeats the final
+  /// reads until there is none.
+  func missingData(in history: History) -> Anomaly?
+  /// The functions that a healthy system performs for any client at any time. The first one overwrites nothing, unless the workload
+  /// has no other.
+  var probedFunctions: [Function] { get }
   /// What `linearizable` means for it; nil if it means nothing.
   var model: (any ConsistencyModel)? { get }
   /// Changes that may make the settings simpler, in the order in which they are tried.
@@ -57,6 +63,8 @@ extension Workload {
   package var finalReads: [Operation] { finalReads(after: 1) }
   package var needsFinalReads: Bool { false }
   package var hasPlainReads: Bool { true }
+  package func missingData(in history: History) -> Anomaly? { nil }
+  package var probedFunctions: [Function] { functions }
   package func argument(of operation: Operation, remembering memory: [String: Value]) -> Value? { nil }
   package func remember(_ operation: Operation, _ outcome: Outcome, in memory: inout [String: Value]) {}
   package var model: (any ConsistencyModel)? { nil }
@@ -121,6 +129,14 @@ extension WorkloadVerdict {
       return .inconclusive("not checked: \(results == 0 ? "no" : "only one") operation has a result")
     }
     return .held("\(HumanFormat.count(UInt64(results), "result")) checked")
+  }
+}
+
+extension History {
+  /// The latest successful final read through each server.
+  var latestFinalReads: [Call] {
+    var servers: Set<String?> = []
+    return calls.reversed().filter { $0.isFinal && $0.isOK && servers.insert($0.server).inserted }
   }
 }
 

@@ -3,7 +3,7 @@ import FaultlineWorld
 /// The members of `summary.json`, in the order of its coding keys.
 extension RunSummary: Codable {
   private enum CodingKeys: String, CodingKey {
-    case scenario, description, seed, version, verdict, digest, live, machine, approximations
+    case scenario, description, seed, version, verdict, digest, live, machine, approximations, verification, restarts
     case notRepeatable = "not_repeatable"
     case virtualNS = "virtual_ns"
     case readyNS = "ready_ns"
@@ -34,6 +34,8 @@ extension RunSummary: Codable {
     if !incidents.isEmpty { try json.encode(incidents, forKey: .incidents) }
     try json.encode(ByName(measures), forKey: .measures)
     try json.encode(ByName(marks), forKey: .marks)
+    try json.encodeIfPresent(verification, forKey: .verification)
+    if !restarts.isEmpty { try json.encode(restarts, forKey: .restarts) }
     if !approximations.isEmpty { try json.encode(approximations, forKey: .approximations) }
     try json.encodeIfPresent(machine, forKey: .machine)
     try json.encode(replay, forKey: .replay)
@@ -62,6 +64,8 @@ extension RunSummary: Codable {
     live = try json.decodeIfPresent(String.self, forKey: .live)
     machine = try json.decodeIfPresent(Machine.self, forKey: .machine)
     try read(.approximations, into: &approximations)
+    try read(.verification, into: &verification)
+    try read(.restarts, into: &restarts)
     readyNS = try json.decodeIfPresent(Int64.self, forKey: .readyNS)
     try read(.wallNS, into: &wallNS)
     try read(.events, into: &events)

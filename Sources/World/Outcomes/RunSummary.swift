@@ -142,6 +142,10 @@ package struct RunSummary: Hashable, Sendable {
   /// nil unless the nodes are real processes on virtual time.
   package var machine: Machine?
   package var approximations: [Approximation] = []
+  /// What the settle and verify phases of real programs did; nil if the run did not complete them.
+  package var verification: String?
+  /// One sentence for each node whose server exited and was restarted automatically.
+  package var restarts: [String] = []
   /// How real processes ran, such as "5 processes over gRPC"; nil for a simulated run.
   package var live: String?
   package var virtualNS: Int64 = 0

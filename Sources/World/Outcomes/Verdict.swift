@@ -74,17 +74,22 @@ package struct Finding: Hashable, Sendable, Codable {
   /// never served.
   package static let limit = "limit"
   package static let service = "service"
+  /// Likewise: a client is broken, or the system did not come back and the servers may not be the cause.
+  package static let client = "client"
+  package static let liveness = "liveness"
 
   /// The expectation's key in a scenario's `expect`, such as `safety`, `recovers` or `leader_changes`.
   package var name: String
   package var outcome: Outcome
   /// What was found, in a phrase.
   package var detail: String
+  /// nil if the check needs none, or watches every step of a simulated program.
+  package var evidence: Evidence?
 
   private enum CodingKeys: String, CodingKey {
     case name
     case outcome = "verdict"
-    case detail
+    case detail, evidence
   }
 
   package init(name: String, outcome: Outcome, detail: String) {

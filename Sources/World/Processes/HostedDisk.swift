@@ -122,9 +122,9 @@ package final class HostedDisk {
   }
 
   /// Changes the files, and returns a sentence for each loss.
-  package func losePower(keeping survival: Survival) -> [String] {
+  package func losePower(keeping survival: Survival, mayLose: ((String) -> Bool)? = nil) -> [String] {
     guard let present = model else { return [] }
-    let state = present.crash(keeping: survival, base: folder.base)
+    let state = present.crash(keeping: survival, base: folder.base, mayLose: mayLose)
     folder.change(from: present, to: state)
     makeDurable()
     return state.losses.map(\.sentence)

@@ -8,6 +8,8 @@ package struct ProcessFailure: Error, Sendable {
     case program(invariant: StaticString)
     /// The program has met the limit of Faultline with this name. That says nothing about the program.
     case limit(String)
+    /// A client has crashed or broken its protocol. That says nothing about the servers.
+    case client
   }
 
   package let cause: Cause
@@ -18,6 +20,14 @@ package struct ProcessFailure: Error, Sendable {
     cause = .program(invariant: invariant)
     self.detail = detail
   }
+
+  package init(brokenClient detail: String) {
+    cause = .client
+    self.detail = detail
+  }
+
+  /// The same failure, for a process that belongs to a client.
+  package var ofClient: ProcessFailure { if case .program = cause { ProcessFailure(brokenClient: detail) } else { self } }
 
   package init(limit: String, _ detail: String) {
     cause = .limit(limit)

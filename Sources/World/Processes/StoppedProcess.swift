@@ -20,7 +20,9 @@ package struct StoppedProcess {
 
   /// The number that programs see.
   private var number: Int32 { threads[0].shown_pid }
-  var name: String { Self.name(of: threads[0].pid) }
+  package var name: String { Self.name(of: threads[0].pid) }
+  /// The names of the system calls in which its threads are blocked, sorted.
+  package var blockingCalls: [String] { Set(threads.compactMap { VirtualMachine.name(ofCall: $0.call) }).sorted() }
   /// The path of its executable file, as programs see it.
   private var executable: String {
     (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(threads[0].tid)/exe")) ?? name

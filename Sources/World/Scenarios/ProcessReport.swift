@@ -84,6 +84,31 @@ package struct HealthRecord: Sendable {
   }
 }
 
+/// A server has exited by itself, and the scenario allows that.
+package struct ProcessExit: Hashable, Sendable {
+  package enum Reason: Sendable { case failure, diskError, workDone }
+
+  package let process: Int
+  package let at: Instant
+  package let uptime: Nanoseconds
+  package let reason: Reason
+  /// Words that follow the name of the node.
+  package let detail: String
+
+  package init(process: Int, at: Instant, uptime: Nanoseconds, reason: Reason, detail: String) {
+    self.process = process
+    self.at = at
+    self.uptime = uptime
+    self.reason = reason
+    self.detail = detail
+  }
+}
+
+extension Scenario.Measure {
+  package static let automaticRestarts = Scenario.Measure(
+    "automatic_restarts", .count, "How often a real server exited by itself and was restarted.")
+}
+
 /// What a checker has seen of real processes, besides their effects.
 package struct ProcessReport: Sendable {
   /// Why a repetition of the run may differ; nil if it cannot.
@@ -115,30 +140,18 @@ package struct ProcessReport: Sendable {
   /// The first limit of Faultline that a process has met.
   package private(set) var limit: Finding?
 
-  /// By process, when its server has ended by itself and was restarted, with a sentence about the last time.
-  private var exits: [Int: (times: [Instant], last: String)] = [:]
+  /// The automatic restarts, in order.
+  package var exits: [ProcessExit] = []
+  /// The nodes whose command has exited with 0, and was not restarted.
+  package var finished: [ProcessExit] = []
+  /// When a server last started.
+  package var lastServerStart = Instant.zero
+  /// How often another node has become the leader since the cluster was ready.
+  package var failovers = 0
+  /// nil unless the run has completed all its phases.
+  package var settling: SettleReport?
 
   package init() {}
-
-  package mutating func note(exit sentence: String, of process: Int, at now: Instant) {
-    exits[process] = ((exits[process]?.times ?? []) + [now], sentence)
-  }
-
-  /// Judges the servers that still exit again and again. For ten seconds they may be waiting for another one, which is only a doubt.
-  package mutating func judgeRestarts(after heal: Instant, until end: Instant) -> [Violation] {
-    exits.sorted { $0.key < $1.key }.compactMap { process, exits in
-      let times = exits.times.filter { $0 >= heal }
-      guard times.count >= 2, let first = times.first, let last = times.last,
-        end - last <= (last - first) / Int64(times.count - 1) * 2
-      else { return nil }
-      let sentence = "\(exits.last) (\(times.count) exits without a fault, until the end of the run)"
-      guard times.count < 3 || last - first < .seconds(10) else {
-        return Violation(invariant: "process-runs", at: last, process: process, detail: sentence)
-      }
-      doubts.append(sentence)
-      return nil
-    }
-  }
 
   package var endsRun: Bool { limit != nil || !violations.isEmpty }
 
@@ -155,9 +168,9 @@ package struct ProcessReport: Sendable {
     if !approximations[place].hosts.contains(host) { approximations[place].hosts.append(host) }
   }
 
-  /// The run has ended before the cluster was ready, so nothing is known about it.
-  package mutating func giveUp(_ sentence: String) {
-    if !endsRun { limit = Finding(name: Finding.service, outcome: .inconclusive, detail: sentence) }
+  /// Ends the run without a result, because the cluster did not become ready or a client is broken.
+  package mutating func giveUp(_ sentence: String, as name: String = Finding.service) {
+    if !endsRun { limit = Finding(name: name, outcome: .inconclusive, detail: sentence) }
   }
 
   package mutating func meet(limit name: String, at now: Instant, _ detail: String) {

@@ -12,6 +12,8 @@ package enum FinalReads: Hashable, Sendable {
   case ifThereIsTime
   /// A run without them is inconclusive.
   case always
+  /// In the verify phase of real programs, whenever that begins.
+  case afterSettling
 }
 
 /// The workload of a scenario, with its place.
@@ -75,6 +77,8 @@ package protocol ProcessSettings: VariedSettings {
   /// The same for its images, which this loads.
   var imageNotes: [String] { get }
   var hasHealthChecks: Bool { get }
+  /// Whether commands can run on a node, beside its program.
+  var runsCommands: Bool { get }
   /// Whether the processes run in real time.
   var isRealTime: Bool { get }
   /// Why they do although the scenario does not ask for it; nil if they do not.

@@ -42,6 +42,9 @@ package struct Scenario: Hashable, Sendable {
   package var sweep: SweepPlan?
   /// nil if a hunt may do what it usually does.
   package var hunt: HuntPlan?
+  package var settle = SettlePlan()
+  /// If not nil, power losses lose only the files and changes with these subjects. A diagnosis sets it to test a cause; it has no key.
+  package var allowedLosses: Set<String>?
 
   /// The defaults, before any key is read.
   package init(program: ProgramChoice) {
@@ -170,11 +173,12 @@ package struct Scenario: Hashable, Sendable {
     /// Operations are invoked within `start..<stop`.
     package var start = Instant.zero
     package var stop: Instant
-    /// When clients begin to read everything; nil if they do not.
+    /// When simulated clients begin to read everything; nil if they do not, and for real programs.
     package var finalReads: Instant?
     package var usualFinalReads = FinalReads.never
     /// Whether the run proves too little without them.
     package var needsFinalReads: Bool { usualFinalReads == .always }
+    package var hasFinalReads: Bool { finalReads != nil || usualFinalReads == .afterSettling }
     /// The time over which the final reads are spread; nil if one begins every 10 ms.
     package var readingTime: Nanoseconds?
     /// The numbers of the operations that are invoked, in ascending order; nil for all.
@@ -240,11 +244,24 @@ package struct Scenario: Hashable, Sendable {
     /// fault, while it still acts.
     case heals(kinds: [String], within: Nanoseconds)
     case measure(MeasureBound)
+    case eventually(EventualCheck)
     /// Each of these events occurs in at least one run of a sweep. Single runs are not checked for it.
     case sometimes([Mark])
 
     /// nil unless it is about transactions.
     package var demand: Isolation.Demand? { if case .isolation(let demand) = self { demand } else { nil } }
+  }
+
+  /// nil if the scenario does not expect recovery.
+  package var recovery: (bound: Nanoseconds, operations: Operations)? {
+    for case .recovers(let bound, let operations) in expectations { return (bound, operations) }
+    return nil
+  }
+
+  /// The maximum number of search steps; nil if the scenario does not expect linearizability.
+  package var searchBudget: Int? {
+    for case .linearizable(let budget) in expectations { return budget }
+    return nil
   }
 
   /// All events that at least one run of a sweep must meet.

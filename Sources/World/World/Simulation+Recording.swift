@@ -4,9 +4,15 @@ import FaultlineTelemetry
 
 /// The results of a run.
 extension Simulation {
-  private func history() -> [HistoryEvent] {
+  package func history() -> [HistoryEvent] {
     guard let source = plan.workload?.value.source else {
       return operations.history(endingAt: now) { operations.chosen[$0]! }
+    }
+    guard operations.chosen.isEmpty else {
+      // Only real programs mix both kinds, and their requests are operations.
+      return operations.history(endingAt: now) { [chosen = operations.chosen, requestChoices] in
+        chosen[$0] ?? source.request(number: $0, choices: requestChoices) as! Operation
+      }
     }
     // A closure that captured `self` would look up its generic type for each operation.
     var history = operations.history(endingAt: now) { [requestChoices] in

@@ -16,7 +16,7 @@ package struct StartUp: Sendable {
 }
 
 extension Simulation {
-  /// When the run ends. It changes when a cluster with a start-up becomes ready, and while the last commands of a test run.
+  /// When the run ends. It changes when a cluster with a start-up becomes ready, and while real programs settle.
   package var end: Instant { .zero + (plan.startUp?.limit ?? plan.duration) }
 
   /// Plans the first start of each process.
@@ -59,4 +59,27 @@ extension Simulation {
     processes[index].isKeptDown = false
     scheduleStart(of: index, at: now)
   }
+}
+
+/// What the phases after the planned duration need from a simulation of real programs.
+extension Simulation {
+  /// Makes the run last at least this much longer than now.
+  package mutating func extend(by length: Nanoseconds) {
+    plan.duration = max(plan.duration, now + length - Instant.zero)
+  }
+
+  /// Lets no further fault begin. Active faults end as planned.
+  package mutating func stopInjectingFaults() {
+    faults.stoppedUntil = .never
+    faults.dropWaiting { _ in true }
+  }
+
+  /// When the last fault ended; nil while one is active. Faults outside of a healed core are permanent, and do not count.
+  package var healedAt: Instant? {
+    if case .core(let moment) = plan.healing { return moment }
+    guard faults.active.isEmpty else { return nil }
+    return faults.records.flatMap(\.occurrences).compactMap(\.until).max() ?? .zero
+  }
+
+  package mutating func setRestartDelay(_ delay: Nanoseconds) { plan.restartAfter = delay }
 }

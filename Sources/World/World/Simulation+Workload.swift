@@ -78,12 +78,13 @@ extension Simulation {
     give(.request(RequestID(number), consume request), to: index, nil, mark: mark)
   }
 
-  /// A client begins an operation that it has chosen itself.
+  /// A client begins an operation that it has chosen itself. With the number of a generated operation that the client has just
+  /// received, it replaces that operation.
   @usableFromInline mutating func begin(_ operation: Operation, _ number: UInt64, by index: Int) {
-    precondition(plan.workload == nil, "requests are either generated or chosen by clients")
     let earlier = operations.chosen.updateValue(operation, forKey: number)
     precondition(earlier == nil, "each operation has a number of its own")
     foldEffect(index, 15, number)
+    guard !operations.open.contains(where: { $0.number == number }) else { return }
     operations.invoke(number, by: index, at: now)
     if telemetry.isOn { telemetry.invoke(number, operation.name, by: index, at: now) }
     if recorder.keepsTrace { recorder.beginOperation(number) }

@@ -425,7 +425,7 @@ struct SchemaTests {
     "The generated tables in the documentation are up to date",
     arguments: [
       ("scenarios.md", "<!-- keys of cluster -->\n| key |"), ("scenarios.md", "<!-- measures -->\n| measure |"),
-      ("hunt.md", "<!-- keys of hunt -->\n| key |"),
+      ("hunt.md", "<!-- keys of hunt -->\n| key |"), ("verdicts.md", "<!-- keys of settle -->\n| key |"),
       ("search.md", "<!-- rare events -->\n| event |"), ("telemetry.md", "<!-- spans -->\n| span |"),
       ("crashes.md", "<!-- keys of when -->\n| key |"),
     ])

@@ -1,5 +1,6 @@
 import FaultlineLanguage
 import FaultlineSystem
+import FaultlineWorkloads
 
 /// Translates a Compose file (The Compose Specification, compose-spec.io) into a scenario of servers. The values keep their places, so
 /// that the reader of scenarios reports errors in the Compose file.
@@ -174,9 +175,9 @@ struct ComposeFile {
   }
 
   private func defaults(workload: Field?, hasHealthChecks: Bool) throws(ScenarioError) -> Tree {
-    let isStore = ["register", "lin-kv", "counter"].contains(try? workload?.inner("type")?.text(""))
-    let expectations =
-      ["safety"] + (isStore ? ["linearizable"] : []) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
+    let type = try? workload?.inner("type")?.text("")
+    let usual = ScenarioReader.defaultExpectations(for: AnyWorkload.all.first { $0.name == type })
+    let expectations = usual.map(ExpectationTerms.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
     let spared = services.filter(isSpared).flatMap(\.nodes)
     let sparesSome = !spared.isEmpty && spared.count < services.flatMap(\.nodes).count
     let text = """

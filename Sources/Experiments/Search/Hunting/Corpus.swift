@@ -24,7 +24,7 @@ package struct Corpus {
       let needsDigest = trial.world == nil
       var run = Run(
         point.scenario(of: trial), telemetry: telemetry, budget: budget, digests: needsDigest)
-      run.faultsMayMiss = true
+      run.requiredFaults = .none
       return run
     }
   }

@@ -30,6 +30,12 @@ package struct HuntPoint: Sendable {
   /// Whether some runs have fewer keys, fewer writes or a shorter timeout than the scenario.
   package var changesWorkload: Bool { !workloadChanges.isEmpty }
 
+  /// Whether the hunt proves too little without a leader change.
+  package var expectsFailover: Bool {
+    isReal && calm.cluster.nodes.count > 1 && calm.cluster.program.settings.findsLeader
+      && !calm.settle.skipped.contains(.failover)
+  }
+
   var span: Nanoseconds { window.upperBound - window.lowerBound }
   var isReal: Bool { calm.cluster.program.kind.usesRealProcesses }
   var hasDatagrams: Bool { calm.network.base.transport == .datagram }
@@ -69,7 +75,7 @@ package struct HuntPoint: Sendable {
 
   /// Whether the clients can stop at this time, and still read everything at the end.
   func canStopClients(at time: Nanoseconds) -> Bool {
-    calm.workload?.finalReads != nil && window.contains(time) && longestOutage == nil
+    calm.workload?.hasFinalReads == true && window.contains(time) && longestOutage == nil
   }
 
   /// Later faults could not keep to a minority that a role has decided.
@@ -143,7 +149,6 @@ package struct HuntPoint: Sendable {
     let needed = scenario.expectations == calm.expectations ? .zero : aftermath
     scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
     if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
-    if isReal { scenario.leaveTimeForFinalReads(notBefore: .zero + delays.end) }
     for change in trial.workloadChanges ?? [] where workloadChanges.contains(change) { change.apply(to: &scenario) }
     scenario.faults = faults.map { fault, planned in
       var planned = planned
@@ -198,17 +203,6 @@ extension Scenario {
   mutating func leaveOutRecovery() {
     expectations.removeAll { if case .recovers = $0 { true } else { false } }
     if expectations.isEmpty { expectations = [.safety] }
-  }
-
-  /// The first attempt of a read may time out on a connection that a fault has broken.
-  ///
-  /// - Parameter earliest: when the last delayed message or slow sync can have ended. It holds up all that come after it.
-  fileprivate mutating func leaveTimeForFinalReads(notBefore earliest: Instant) {
-    guard let old = workload, let planned = old.finalReads else { return }
-    let start = max(planned, earliest)
-    workload?.finalReads = start
-    duration = max(duration + (start - planned), start + old.timeout + old.timeout / 2 - Instant.zero)
-    workload?.spreadFinalReads(until: .zero + duration)
   }
 
   /// Returns nil if its program has no such key.

@@ -10,6 +10,8 @@ package struct Lesson: Codable, Sendable {
   let cost: UInt64
   /// Whether any of its faults has had an effect.
   package let hadFault: Bool
+  /// Those of real programs; nil for simulated ones.
+  package let failovers, restarts: Int?
   /// One of the program's timeouts, as far as the run shows one.
   let timeout: Stored?
   /// Those that no earlier run of its point has shown.
@@ -24,6 +26,8 @@ package struct Lesson: Codable, Sendable {
     aim = order.aim
     cost = result.events
     hadFault = result.recording.faults.contains(where: \.hadEffect)
+    failovers = result.recovery?.failovers
+    restarts = result.recovery?.exits.count
     kept = order.trial
     kept?.faults = order.trial.faults(in: result)
     let survey = Survey(of: order, result)

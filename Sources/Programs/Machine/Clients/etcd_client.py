@@ -55,8 +55,12 @@ class Channel:
         return self.take(size + 2)[:-2] if size else b""
 
     def reply(self):
+        status = self.take()
         length = self.headers().get(b"content-length")
-        reply = json.loads(self.take(int(length)) if length else b"".join(iter(self.chunk, b"")))
+        body = self.take(int(length)) if length else b"".join(iter(self.chunk, b""))
+        if b" 200 " not in status and not body.startswith(b"{"):
+            raise OSError(status.decode(errors="replace"))
+        reply = json.loads(body)
         if "error" in reply or "code" in reply:
             raise Refused(reply.get("message") or reply["error"])
         return reply

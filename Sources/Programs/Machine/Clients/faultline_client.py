@@ -24,10 +24,16 @@ class Conflict(Failed):
         return "conflict: " + super().__str__()
 
 
+class Malformed(Exception):
+    """The server has reported success, but its response cannot be parsed. That is a violation."""
+
+
 class Client:
     """One connection to the node `server`. `options` has those of the scenario."""
 
     is_in_transaction = False
+    # Whether the current operation belongs to the settle or the verify phase.
+    is_probing = False
     # The W3C trace context of the current operation, if a server exports traces.
     traceparent = None
 
@@ -61,9 +67,11 @@ class Client:
             self.is_in_transaction = True
             self.begin()
             yield
-        except (AssertionError, Failed, *MISTAKES):
+        except (AssertionError, Failed, Malformed, *MISTAKES):
             raise
         except Exception as error:
+            if is_parse_error(error):
+                raise
             # Nothing has asked for a commit, and `serve` rolls back or gives up the connection.
             raise (Conflict if self.is_conflict(error) else Failed)(describe(error)) from error
         finally:
@@ -89,7 +97,7 @@ class Client:
         return numbers(self.get(key))
 
     def increment(self, key, amount):
-        return int(self.update(key, lambda old: str(int(old or 0) + amount)) or 0) + amount
+        return int(self.update(key, lambda old: str(number(old or 0) + amount)) or 0) + amount
 
     def txn(self, steps, has_lists):
         request = json.dumps(steps).encode()
@@ -103,13 +111,14 @@ class Client:
                 else:
                     self.append(key, value)
             # The choice depends only on the transaction, so that it stays the same when others are left out.
-            if "rollback_every" in self.options and zlib.crc32(request) % int(self.options["rollback_every"]) == 0:
+            period = 0 if self.is_probing else int(self.options.get("rollback_every", 0))
+            if period and zlib.crc32(request) % period == 0:
                 raise Conflict("the client has rolled back on purpose")
         return steps
 
     def transfer(self, source, target, amount, initial):
         with self.transaction():
-            own, other = (int(self.get(str(account)) or initial) for account in (source, target))
+            own, other = (number(self.get(str(account)) or initial) for account in (source, target))
             if own >= amount:
                 self.put(str(source), str(own - amount))
                 self.put(str(target), str(other + amount))
@@ -117,7 +126,7 @@ class Client:
 
     def balances(self, accounts, initial):
         with self.transaction():
-            return [int(self.get(str(account)) or initial) for account in range(accounts)]
+            return [number(self.get(str(account)) or initial) for account in range(accounts)]
 
     def enqueue(self, element):
         self.append("queue", element)
@@ -154,7 +163,7 @@ class Client:
                 return self.put(key, str(value))
             return self.append(key, value) if f in ("append", "add") else getattr(self, f)(key)
         if workload.endswith("counter"):
-            return int(self.get("counter") or 0) if f == "read" else self.increment("counter", value)
+            return number(self.get("counter") or 0) if f == "read" else self.increment("counter", value)
         if workload in ("set-full", "g-set"):
             return self.get_list("set") if f == "read" else self.append("set", value)
         return {
@@ -217,11 +226,25 @@ MISTAKES = (AttributeError, ImportError, NameError, TypeError)
 
 
 def number(text):
-    return None if text is None else int(text)
+    try:
+        return None if text is None else int(text)
+    except ValueError as error:
+        if not is_parse_error(error):
+            raise
+        raise Malformed(f"found {text[:100]!r}; expected an integer") from None
+
+
+def is_parse_error(error):
+    """Whether a parser has rejected data. Reading from a closed connection gives empty data, which does not count."""
+    if isinstance(error, json.JSONDecodeError):
+        return bool(error.doc)
+    message = str(error)
+    is_bad_integer = message.startswith("invalid literal for int()") and not message.endswith("''")
+    return isinstance(error, UnicodeDecodeError) or isinstance(error, ValueError) and is_bad_integer
 
 
 def numbers(text):
-    return [int(word) for word in (text or "").split(",") if word]
+    return [number(word) for word in (text or "").split(",") if word]
 
 
 def joined(elements):
@@ -263,6 +286,10 @@ def serve(kind):
                 raise Failed(describe(error)) from error
         return clients[server]
 
+    def disconnect(server):
+        with contextlib.suppress(Exception):
+            clients.pop(server).close()
+
     # Only the ready clients get this variable. Others may have threads, which a fork would lose.
     timeout = int(os.environ.get("FAULTLINE_TIMEOUT_NS", 0)) / 1e9
     if not timeout or fork_worker():
@@ -270,12 +297,18 @@ def serve(kind):
             client_of(os.environ["FAULTLINE_SERVER"])
     for line in sys.stdin:
         operation = json.loads(line)
+        probe = operation.pop("probe", None)
+        Client.is_probing = probe is not None
         if timeout:
-            signal.setitimer(signal.ITIMER_REAL, timeout * 0.999)
+            signal.setitimer(signal.ITIMER_REAL, (probe["timeout_ns"] / 1e9 if probe else timeout) * 0.999)
+            for server in list(clients) if probe and probe["reconnect"] else []:
+                disconnect(server)
         try:
             outcome = {"type": "ok", "value": client_of(operation["server"]).perform(**operation)}
         except AssertionError as error:
             outcome = {"type": "violation", "error": str(error)}
+        except Malformed as error:
+            outcome = {"type": "malformed", "error": str(error)}
         except MISTAKES:
             raise
         except Exception as error:
@@ -284,10 +317,15 @@ def serve(kind):
                 error = Conflict(describe(error))
             has_failed = isinstance(error, Failed) or client.is_failure(error)
             outcome = {"type": "fail" if has_failed else "info", "error": describe(error)}
+            # A built-in client parses only complete, successful responses. Another client may have parsed an error page, so
+            # it ends, and the run is inconclusive.
+            if timeout and isinstance(error, ValueError):
+                outcome["type"] = "malformed"
+            elif is_parse_error(error) and not has_failed:
+                raise
             if client and not (isinstance(error, Conflict) and rolls_back(client)):
-                del clients[operation["server"]]
-                with contextlib.suppress(Exception):
-                    client.close()
+                disconnect(operation["server"])
+                outcome["replaced"] = True
         if timeout:
             signal.setitimer(signal.ITIMER_REAL, 0)
         print(json.dumps(outcome), flush=True)

@@ -23,7 +23,7 @@ class HTTPClient(Client):
         headers = {"traceparent": self.traceparent} if self.traceparent else {}
         self.connection.request(method, self.options.get("path", "/") + key, body, headers)
         response = self.connection.getresponse()
-        text = response.read().decode().strip()
+        text = response.read().decode(errors="replace").strip()
         if response.status == 404 and method != "PUT":
             return None
         # A server or a proxy that answers with 408 or 5xx may have passed the request on, and some redirections follow a write.

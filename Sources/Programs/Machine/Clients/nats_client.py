@@ -32,11 +32,15 @@ class NATSClient(Client):
         inbox, headers = f"{self.inbox}.{next(self.numbers)}", f"NATS/1.0\r\n{header}\r\n"
         self.socket.sendall(f"HPUB {subject} {inbox} {len(headers)} {len(headers + body)}\r\n{headers}{body}\r\n".encode())
         for line in self.lines:
+            if not line.endswith(b"\n"):
+                break
             words = line.decode().split()
             if words[:1] == ["PING"]:
                 self.socket.sendall(b"PONG\r\n")
             elif words[:1] in (["MSG"], ["HMSG"]):
                 content = self.lines.read(int(words[-1]) + 2)
+                if len(content) < int(words[-1]) + 2:
+                    break
                 if words[1] != inbox:
                     continue
                 if content.startswith(b"NATS/1.0 503"):

@@ -50,7 +50,13 @@ struct StatementLedger {
       }
       report.health[place].results += statements.health.map { (now, $0) }
     }
-    if let exit = statements.exit { report.note(exit: "\(host.name) \(exit)", of: host.index, at: now) }
+    let uptime = now - host.startedAt
+    if let (reason, detail) = statements.exit {
+      report.exits.append(ProcessExit(process: host.index, at: now, uptime: uptime, reason: reason, detail: detail))
+    }
+    if let detail = statements.finish {
+      report.finished.append(ProcessExit(process: host.index, at: now, uptime: uptime, reason: .workDone, detail: detail))
+    }
     for scrape in statements.scrapes { take(scrape, of: host, at: now - scrape.age, &report.exported) }
     let lead = host.wall - Instant(nanoseconds: now.unixNanoseconds)
     report.exported.spans += statements.spans.map {

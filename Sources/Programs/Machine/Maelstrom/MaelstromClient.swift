@@ -64,6 +64,7 @@ final class MaelstromClient: HostRole {
     let request: Request
     let node: Int
     let sentAt: Instant
+    let deadline: Instant
     /// What it has sent for the logs.
     let offsets: Value?
   }
@@ -96,16 +97,16 @@ final class MaelstromClient: HostRole {
     [("open calls", .number(UInt64(calls.count)))]
   }
 
-  var deadline: Instant { min(watchAt ?? .zero, calls.first.map { $0.sentAt + plan.timeout } ?? .never) }
+  var deadline: Instant { min(watchAt ?? .zero, calls.first?.deadline ?? .never) }
 
-  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) {
+  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
     turn += 1
     let node = operation.server.flatMap(plan.names.firstIndex) ?? servers[turn % servers.count]
-    send(operation, to: node, for: request, on: host)
+    send(operation, to: node, for: request, timeout: probe?.timeout, on: host)
   }
 
   func advance(on host: MachineHost) {
-    while let first = calls.first, first.sentAt + plan.timeout <= host.clock {
+    while let first = calls.first, first.deadline <= host.clock {
       end(calls.removeFirst(), .unknown("timeout"), on: host)
     }
     guard watchAt ?? .zero <= host.clock else { return }
@@ -115,7 +116,7 @@ final class MaelstromClient: HostRole {
     watchAt = plan.isReplicated ? host.clock + Self.readInterval : .never
   }
 
-  private func send(_ operation: Operation, to node: Int, for id: RequestID?, on host: MachineHost) {
+  private func send(_ operation: Operation, to node: Int, for id: RequestID?, timeout: Nanoseconds? = nil, on host: MachineHost) {
     guard let request = Self.requests.first(where: { $0.function == operation.function }) else {
       preconditionFailure("a scenario has only functions that its client has")
     }
@@ -125,10 +126,11 @@ final class MaelstromClient: HostRole {
     body["from"] = operation.expected
     body["offsets"] = memories[id == nil ? node : nil, default: plan.memory].argument(of: operation)
     if let argument = request.argument { body[argument] = operation.value }
-    calls.append(
+    let deadline = host.clock + (timeout ?? plan.timeout)
+    calls.insert(
       Call(
         number: lastCall, id: id, operation: operation, request: request, node: node, sentAt: host.clock,
-        offsets: body["offsets"]))
+        deadline: deadline, offsets: body["offsets"]), at: calls.indices.partitioningIndex { calls[$0].deadline > deadline })
     host.send(
       LineMessage(.request, from: host.name, to: plan.names[node], body), to: Endpoint(NodeID(UInt32(node))))
   }

@@ -85,7 +85,7 @@ struct MaelstromObserver: Sendable {
   {
     if message.route == .request { budget.noteRequest() }
     guard message.route == .message || message.route == .service else { return nil }
-    serverMessages += 1
+    if now <= plan.end { serverMessages += 1 }
     guard process < plan.nodes else { return nil }
     return isReaction
       ? budget.noteReaction(ofType: message.type, at: now) : budget.noteOwnMessage(ofType: message.type, at: now)
@@ -106,7 +106,7 @@ struct MaelstromObserver: Sendable {
   }
 
   func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    let operations = history.count { $0.kind == .invoke }
+    let operations = history.count { $0.kind == .invoke && $0.at < plan.end }
     let perOperation = operations == 0 ? [] : [Double(serverMessages) / Double(operations)]
     return [Figures(.messagesPerOperation, perOperation)]
       + (plan.isReplicated ? [replicas.spreadTime(to: live, until: end)] : [])

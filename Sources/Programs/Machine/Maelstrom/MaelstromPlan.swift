@@ -12,6 +12,8 @@ final class MaelstromPlan: Sendable {
   let clients: Int
   /// How long a client waits for the reply to a request.
   let timeout: Nanoseconds
+  /// When the planned duration is over. Measures do not count the settle and verify phases.
+  let end: Instant
   /// nil unless the nodes are told their neighbors.
   let topology: BroadcastTopology?
   /// The reads with which clients watch changes spread; empty unless each node has a copy of the same data.
@@ -27,6 +29,7 @@ final class MaelstromPlan: Sendable {
     nodes = scenario.cluster.nodes.count
     clients = scenario.workload?.clients ?? 0
     timeout = scenario.workload?.timeout ?? .seconds(1)
+    end = .zero + scenario.duration
     topology = (workload as? Broadcast)?.topology
     watchingReads = workload is Register || workload?.needsFinalReads == true ? [] : workload?.finalReads ?? []
     memory = ClientMemory(workload ?? Register())

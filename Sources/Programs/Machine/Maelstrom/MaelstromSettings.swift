@@ -105,10 +105,8 @@ extension MaelstromSettings: ProcessSettings {
     MachineImage(name: "", hosts: [], mounts: programs.flatMap(\.mounts).map { .init($0, at: $0) }).missingMount
       .map { "\($0) does not exist, and the nodes are to read it" }
   }
-  /// The clients watch the replicated workloads all the time.
-  package func finalReads(of workload: any Workload) -> FinalReads {
-    workload is Register ? .ifThereIsTime : .never
-  }
+  package func finalReads(of workload: any Workload) -> FinalReads { .afterSettling }
+  package var runsCommands: Bool { false }
   package var notes: [String] { [] }
   package var imageNotes: [String] { [] }
   package var hasHealthChecks: Bool { false }
@@ -158,10 +156,11 @@ extension MaelstromSettings: ProcessSettings {
     let cluster = MachineCluster(names: shared.names, nodes: nodes.count)
     let kinds = machines(in: cluster) + Array(repeating: .simulated, count: shared.names.count - nodes.count)
     let hosts = kinds.enumerated().map { MachineHost($0, of: cluster, $1, limits: .init(), reachesOthers: false) }
-    var requests = scenario.workload?.arrivals(nodes: nodes.count, servers: nodes) { $0 }
+    var requests = scenario.workload?.arrivals(nodes: nodes.count) { $0 }
     // The protocol cannot say that a key is expected to be absent.
     requests?.source.adapt = { operation, _, _ in if operation.expected == .null { operation.expected = 0 } }
-    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, telemetry) { index, variant in
+    let routes = nodes.indices.map { Route(client: nodes.count, server: $0) }
+    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) { index, variant in
       let client = index - nodes.count
       if client < 0 { return MaelstromNode(variant ?? own[index] ?? program, shared) }
       if client < shared.clients { return MaelstromClient(number: client, shared) }

@@ -36,7 +36,7 @@ final class CommandClient: HostRole {
   var program: ServerSettings.Program? { settings.program }
   var deadline: Instant { calls.first?.deadline ?? .never }
 
-  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) throws {
+  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws {
     guard let command = settings.client.operations[operation.function] else {
       preconditionFailure("a scenario has a command for each operation of its workload")
     }
@@ -48,7 +48,7 @@ final class CommandClient: HostRole {
     // The absence of a key is an empty text.
     var values = Dictionary(uniqueKeysWithValues: operation.arguments.map { ("\($0)", $1 == .null ? "" : "\($1)") })
     let choosesServer = operation.server == nil && command.namesServer
-    let server = choosesServer ? settings.server(for: request, choice: avalanche(request.rawValue), on: host) : nil
+    let server = choosesServer ? settings.server(choice: avalanche(request.rawValue), on: host) : nil
     values["server"] = server ?? operation.server
     values["traceparent"] = TraceReceiver.context(of: request)
     var program = settings.program
@@ -56,7 +56,7 @@ final class CommandClient: HostRole {
     try host.log("[\(request.rawValue)] $ \(host.expand(command.command.line, values))")
     let process = try program.launch(
       command.command, number: request.rawValue, values, mergesOutput: false, on: host)
-    let deadline = host.clock + timeout
+    let deadline = host.clock + (probe?.timeout ?? timeout)
     calls.append(
       Call(
         request: request, operation: operation, command: command, process: process, deadline: deadline,
@@ -77,9 +77,8 @@ final class CommandClient: HostRole {
       call.output += output.filter { !host.takeAssertion(in: $0) }
       call.errors += errors.filter { !host.takeAssertion(in: $0) }
       if let end = call.process.end {
-        // A shell exits with 127 if it does not find a program.
-        if end.limit != nil || end == .exited(127) {
-          throw host.failure(after: end, of: call.process, subject: "ran a command that ")
+        if end.limit != nil || end.isMissingProgram {
+          throw host.failure(after: end, of: call.process, subject: "ran a command that ").ofClient
         }
         let outcome = try call.command.outcome(
           of: call.operation, end, call.output, call.errors, readsLists: readsLists)

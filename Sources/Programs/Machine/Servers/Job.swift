@@ -9,13 +9,19 @@ final class Job {
     let output: [String]
     /// `it ended with exit code 1, and wrote “…”`; nil if the command has succeeded.
     let failure: String?
+    /// Whether the program was not found, or could not be executed.
+    let isMissing: Bool
   }
+
+  /// With `backsOff`, the pause grows by a twentieth with each failure.
+  private static let backoffDivisor: Int64 = 20
 
   private let command: ServerCommand
   private let values: [String: String]
   /// Stands before each line in the log; nil if nothing is logged.
   private let label: String?
-  private let pause: Nanoseconds
+  private var pause: Nanoseconds
+  var backsOff = false
   private let timeout: Nanoseconds?
   private var process: (any HostedProcess)?
   private var output: [String] = []
@@ -35,6 +41,8 @@ final class Job {
     self.timeout = timeout
   }
 
+  func skipPause() { if process == nil { deadline = .zero } }
+
   /// Returns the result if the command has just ended.
   func advance(on host: MachineHost) throws -> Result? {
     guard let process else { return deadline <= host.clock ? try start(on: host) : nil }
@@ -47,7 +55,7 @@ final class Job {
       return deadline <= host.clock ? finish("did not end in time", on: host) : nil
     }
     guard end.limit == nil else { throw host.failure(after: end, of: process, subject: "ran a command that ") }
-    return finish(end == .exited(0) ? nil : end.description, on: host)
+    return finish(end == .exited(0) ? nil : end.description, isMissing: end.isMissingProgram, on: host)
   }
 
   private func start(on host: MachineHost) throws -> Result? {
@@ -59,20 +67,26 @@ final class Job {
       process = try host.program.launch(command, number: 1 << 62 + host.jobs, values, mergesOutput: true, on: host)
       return nil
     } catch {
-      return finish("did not run: \(error)", on: host)
+      return finish("did not run: \(error)", isMissing: true, on: host)
     }
   }
 
-  private func finish(_ failure: String?, on host: MachineHost) -> Result {
+  private func finish(_ failure: String?, isMissing: Bool = false, on host: MachineHost) -> Result {
     process = nil
+    if backsOff, failure != nil { pause = pause + pause / Self.backoffDivisor }
     deadline = host.clock + pause
     let lines = exchange(&output, with: [])
     let last =
       lines.last { !$0.allSatisfy(\.isWhitespace) }.map {
         ", and wrote “\(host.secrets.sanitized($0).prefix(300))”"
       } ?? ""
-    return Result(output: lines, failure: failure.map { "`\(command.line.prefix(80))` \($0)\(last)" })
+    return Result(output: lines, failure: failure.map { "`\(command.line.prefix(80))` \($0)\(last)" }, isMissing: isMissing)
   }
+}
+
+extension ProcessEnd {
+  /// A shell exits with 127 if it does not find a program, and with 126 if it cannot execute it.
+  var isMissingProgram: Bool { self == .exited(126) || self == .exited(127) }
 }
 
 /// The command of an action, or an `init` command.

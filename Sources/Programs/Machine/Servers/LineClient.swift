@@ -17,15 +17,12 @@ final class LineClient: HostRole {
   private struct Call {
     let request: RequestID
     let operation: Operation
-    /// Until it is sent, when it fails for having waited too long. A final read waits as long as it takes.
+    /// Until it is sent, when it fails for having waited too long.
     var deadline: Instant
     var argument: Value?
     var server = ""
-    var attempts = 0
+    let probe: Probe?
   }
-
-  /// A final read often finds a connection that a fault has broken.
-  private static let attemptsOfFinalRead = 3
 
   private let settings: ClientSetup
   private let plan: Scenario.WorkloadPlan
@@ -43,10 +40,8 @@ final class LineClient: HostRole {
 
   var program: ServerSettings.Program? { settings.program }
 
-  /// It keeps to one server, except in final reads.
-  private func server(for request: RequestID, on host: MachineHost) -> String {
-    settings.server(for: request, choice: UInt64(settings.number), on: host)
-  }
+  /// It keeps to one server, unless an operation names another.
+  private func server(on host: MachineHost) -> String { settings.server(choice: UInt64(settings.number), on: host) }
 
   /// The program starts a little before its first operation, so that connecting delays none. Leaving operations out then does not
   /// change the timing of the others.
@@ -56,10 +51,14 @@ final class LineClient: HostRole {
     starts == 0 ? startAt : min(current?.deadline ?? .never, waiting.first?.deadline ?? .never)
   }
 
-  func begin(_ operation: Operation, _ request: RequestID, on host: MachineHost) throws {
-    let isFinal = request.rawValue >= RequestID.firstFinal
-    waiting.append(
-      Call(request: request, operation: operation, deadline: isFinal ? .never : host.clock + plan.timeout))
+  func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws {
+    if probe?.reconnects == true {
+      // A built-in client reconnects on request. Only a restart is certain to close the connections of any other program.
+      if settings.client.ready == nil { process = nil }
+      // A lock is lost with the connection, as after a timeout.
+      memory.remember(operation, .unknown("reconnected"))
+    }
+    waiting.append(Call(request: request, operation: operation, deadline: host.clock + plan.timeout, probe: probe))
     try advance(on: host)
   }
 
@@ -69,6 +68,7 @@ final class LineClient: HostRole {
     if current?.deadline ?? .never <= host.clock {
       try host.log("(killed at the timeout)")
       process = nil
+      noteReplacement(on: host)
       end(with: .unknown("timeout"), on: host)
     }
     while let first = waiting.first, first.deadline <= host.clock {
@@ -78,12 +78,16 @@ final class LineClient: HostRole {
     try send(next, on: host)
   }
 
-  private func start(on host: MachineHost) throws {
+  private func noteReplacement(on host: MachineHost) {
+    if settings.client.ready == nil, current?.probe == nil { host.ledger.report.replacedClients += 1 }
+  }
+
+  /// - Parameter first: the server of the first operation, if that is not the client's usual one.
+  private func start(for first: String? = nil, on host: MachineHost) throws {
     var (program, command) = (settings.program, settings.client.command ?? .list([]))
-    let server = server(for: RequestID(0), on: host)
-    program.environment.merge(["PYTHONPATH": MachineImage.workingFolder, "FAULTLINE_SERVER": server]) { own, _ in
-      own
-    }
+    let searchPath = [program.wholeEnvironment["PYTHONPATH"], MachineImage.workingFolder]
+    program.environment["PYTHONPATH"] = searchPath.compactMap(\.self).joined(separator: ":")
+    program.environment["FAULTLINE_SERVER"] = program.environment["FAULTLINE_SERVER"] ?? first ?? server(on: host)
     program.environment["FAULTLINE_OPTIONS"] = Value.map(settings.client.options.mapValues(Value.text)).json
     if starts == 0 { try host.disk?.create("faultline_client.py", ReadyClient.library) }
     if let ready = settings.client.ready {
@@ -96,14 +100,13 @@ final class LineClient: HostRole {
   }
 
   private func send(_ call: Call, on host: MachineHost) throws {
-    if process == nil { try start(on: host) }
+    if process == nil { try start(for: call.operation.server, on: host) }
     guard let process else { return }
     var call = call
     let (operation, workload) = (call.operation, plan.operations.base)
     call.argument = memory.argument(of: operation)
-    call.deadline = host.clock + plan.timeout
-    call.attempts += 1
-    call.server = operation.server ?? server(for: call.request, on: host)
+    call.deadline = host.clock + (call.probe?.timeout ?? plan.timeout)
+    call.server = operation.server ?? server(on: host)
     current = call
     let readsList = operation.function == .get && workload.functions.contains { $0 == .append || $0 == .add }
     var line: [String: Value] = [
@@ -111,6 +114,7 @@ final class LineClient: HostRole {
       "server": .text(call.server),
     ]
     if settings.passesContext { line["traceparent"] = .text(TraceReceiver.context(of: call.request)) }
+    line["probe"] = call.probe.map { .map(["timeout_ns": .integer($0.timeout.count), "reconnect": .truth($0.reconnects)]) }
     line["key"] = operation.key
     line["value"] = call.argument ?? operation.value
     line["expected"] = operation.expected
@@ -122,33 +126,44 @@ final class LineClient: HostRole {
   private func takeOutput(on host: MachineHost) throws {
     guard let process else { return }
     try host.readClient(process) { line, json in
+      if let current, json?["type"] == "malformed" { throw Self.malformed(current, "\(json?["error"] ?? "")") }
+      if json?["replaced"] == .truth(true) { noteReplacement(on: host) }
       guard let current, let json, let kind = json["type"]?.text.flatMap(OutcomeKind.init) else {
         let expected =
           current == nil
           ? "one line for each operation" : "a JSON object with the `type` ok, fail, info or violation"
-        throw ProcessFailure(violating: "history-is-valid", "wrote '\(line.prefix(200))'; expected \(expected)")
+        throw ProcessFailure(brokenClient: "wrote '\(line.prefix(200))'; expected \(expected)")
       }
       let outcome =
         kind == .ok
-        ? try Self.success(of: current.operation.function, json["value"])
+        ? try Self.success(of: current, json["value"])
         : Outcome(kind, error: json["error"]?.description)
       end(with: outcome, on: host)
     }
     guard let end = process.end else { return }
     let failure = host.failure(after: end, of: process)
-    guard let ready = settings.client.ready else { throw failure }
+    guard let ready = settings.client.ready else { throw failure.ofClient }
     throw ProcessFailure(
-      limit: "the ready client", "\(failure.detail). The client `\(ready.rawValue)` needs \(ready.requirement)")
+      brokenClient: "\(failure.detail). The client `\(ready.rawValue)` needs \(ready.requirement)")
   }
 
-  private static func success(of function: Function, _ value: Value?) throws -> Outcome {
+  private static func malformed(_ call: Call, _ reason: String) -> ProcessFailure {
+    ProcessFailure(
+      violating: "replies-are-valid",
+      "got a successful response to `\(call.operation.name)` from \(call.server) that cannot be parsed: \(reason)")
+  }
+
+  private static func success(of call: Call, _ value: Value?) throws -> Outcome {
+    let function = call.operation.function
     switch (function, value) {
     case (.cas, .truth(let isEqual)): return isEqual ? .ok() : .mismatch
     case (.cas, _), (.get, nil):
       let expected = function == .cas ? "true, or false if the key had another value" : "what was read, or null"
       throw ProcessFailure(
-        violating: "history-is-valid",
-        "answered `\(function.name)` without a result; expected in `value` \(expected)")
+        brokenClient: "answered `\(function.name)` without a result; expected in `value` \(expected)")
+    case (.get, .text(let text)):
+      guard Int64(text) != nil else { throw malformed(call, "found '\(text.prefix(200))'; expected an integer") }
+      throw ProcessFailure(brokenClient: "answered `get` with the string \"\(text)\"; expected a JSON number")
     // A list to which nothing was appended is an absent key.
     case (.get, _): return .ok(value == .list([]) ? .null : value)
     default: return .ok(Register.functions.contains(function) ? nil : value)
@@ -156,17 +171,12 @@ final class LineClient: HostRole {
   }
 
   private func end(with outcome: Outcome, on host: MachineHost) {
-    guard var call = exchange(&current, with: nil) else { return }
+    guard let call = exchange(&current, with: nil) else { return }
     var outcome = outcome
     outcome.server = call.server
     outcome.argument = call.argument
     memory.remember(call.operation, outcome)
-    let mayRepeat = outcome.kind == .fail || outcome.kind == .info && call.operation.function != .drain
-    guard call.request.rawValue >= RequestID.firstFinal, mayRepeat, call.attempts < Self.attemptsOfFinalRead else {
-      return host.effects.append(.reply(call.request, host.secrets.masked(outcome)))
-    }
-    call.deadline = .never
-    waiting.insert(call, at: waiting.startIndex)
+    host.effects.append(.reply(call.request, host.secrets.masked(outcome)))
   }
 }
 

@@ -4,6 +4,7 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineSystem
+import FaultlineTelemetry
 import FaultlineWorkloads
 
 /// A client that is one program. It chooses its operations, and reports them as JSON lines with the fields of Jepsen's
@@ -21,28 +22,47 @@ final class ReportingClient: HostRole {
   ]
 
   private let settings: ClientSetup
-  private let stop: Instant
+  /// `never` if the settle phase decides it.
+  private let stopsAt: Instant
+  private var isStopped = false
   private var process: (any HostedProcess)?
   private(set) var deadline: Instant
   /// The operations without an outcome, by the client's own name for the thread that waits for each.
-  private var open: [Value?: (request: RequestID, function: Function)] = [:]
+  private var open: [Value?: (request: RequestID, function: Function, since: Instant)] = [:]
 
   var program: ServerSettings.Program? { settings.program }
 
-  init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan) {
+  var isRunning: Bool { !isStopped && process?.end == nil }
+
+  /// - Parameter stopsEarly: whether the workload ends before the planned duration.
+  init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan, stopsEarly: Bool) {
     self.settings = settings
-    stop = workload.stop
+    stopsAt = stopsEarly ? workload.stop : .never
     deadline = workload.start
   }
 
+  /// Kills the program in the next step of its host.
+  func stop() {
+    isStopped = true
+    deadline = .zero
+  }
+
   func advance(on host: MachineHost) throws {
-    guard host.clock < stop else {
-      process = nil
-      deadline = .never
-      return
+    if !isStopped { try follow(on: host) }
+    guard isStopped || host.clock >= stopsAt else { return }
+    deadline = .never
+    // Killing the client during an operation would hide a server that never responds.
+    guard isStopped || !open.values.contains(where: { $0.since < stopsAt }) else { return }
+    isStopped = true
+    process = nil
+    for request in exchange(&open, with: [:]).values.map(\.request.rawValue).sorted() {
+      host.effects.append(.reply(RequestID(request), .unknown(HistoryEvent.runEnded.description)))
     }
-    if deadline <= host.clock {
-      deadline = stop
+  }
+
+  private func follow(on host: MachineHost) throws {
+    if deadline <= host.clock, host.clock < stopsAt {
+      deadline = stopsAt
       process = try settings.client.command.map {
         try settings.program.launch($0, number: 0, mergesOutput: false, on: host)
       }
@@ -51,11 +71,11 @@ final class ReportingClient: HostRole {
     try host.readClient(process) { line, json in
       do throws(Unexpected) { try take(json, on: host) } catch {
         throw ProcessFailure(
-          violating: "history-is-valid", "wrote '\(line.prefix(200))'; expected \(error.expected)")
+          brokenClient: "wrote '\(line.prefix(200))'; expected \(error.expected)")
       }
     }
     guard let end = process.end, end != .exited(0) else { return }
-    throw host.failure(after: end, of: process)
+    throw host.failure(after: end, of: process).ofClient
   }
 
   private func take(_ json: Value?, on host: MachineHost) throws(Unexpected) {
@@ -68,13 +88,13 @@ final class ReportingClient: HostRole {
         throw Unexpected(expected: "the outcome of the last operation first, or another `process`")
       }
       let operation = try Self.operation(json)
-      open[thread] = (host.begin(operation), operation.function)
+      open[thread] = (host.begin(operation), operation.function, host.clock)
       return
     }
     guard let kind = OutcomeKind(rawValue: type) else {
       throw Unexpected(expected: "the type invoke, ok, fail or info")
     }
-    guard let (request, function) = open.removeValue(forKey: thread) else {
+    guard let (request, function, _) = open.removeValue(forKey: thread) else {
       throw Unexpected(expected: "a line of the type invoke before it")
     }
     let hasResult = kind == .ok && (function == .get || function == .listTransaction)

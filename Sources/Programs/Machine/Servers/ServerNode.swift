@@ -36,6 +36,7 @@ final class ServerNode: HostRole {
   /// Until then, it has to listen on some port.
   private var settlesAt: Instant?
   private var awaitsHealth = false
+  private var hasListened = false
   private var healthCheck: Job?
 
   private var leaderLines: (from: TextPattern?, until: TextPattern?)
@@ -77,6 +78,33 @@ final class ServerNode: HostRole {
     if awaitedLine != nil { return "no line matched \(quoted(settings.readiness?.line ?? ""))" }
     if settlesAt != nil { return "nothing listened on any port" }
     return lastFailure.map { "the check \($0)" } ?? "the check had not ended"
+  }
+
+  /// Why the server is not back after the faults; nil if it is.
+  ///
+  /// - Parameter hasClients: whether a workload checks the service too.
+  func recoveryObstacle(on host: MachineHost, hasClients: Bool) -> String? {
+    guard phase == .running else { return obstacle(on: host) }
+    let stack = host.network.stack
+    if let port = settings.readiness?.port, stack.listener(on: port) == nil { return "nothing listened on port \(port)" }
+    if awaitsHealth { return "the health check \(lastFailure ?? "had not ended")" }
+    // Many servers write the line only at their first start.
+    if awaitedLine != nil { return hasClients && stack.acceptsConnections ? nil : obstacle(on: host) }
+    if check != nil || lateCheck != nil { return obstacle(on: host) }
+    // Some servers listen only while they lead.
+    let owesListener = host.hasListened && settings.leader == nil && settings.health == nil
+    return owesListener && !hasListened ? "it had not listened on any port since its restart" : nil
+  }
+
+  /// Makes the server pass its health check once more. Returns false if there is nothing to repeat.
+  func repeatChecks(includingReadiness: Bool) -> Bool {
+    guard phase == .running else { return false }
+    if includingReadiness, check == nil { check = settings.readiness?.command.map { Job($0, timeout: Self.checkTimeout) } }
+    healthCheck?.skipPause()
+    awaitsHealth = healthCheck != nil
+    // Minutes of retries at the usual pace would start thousands of processes.
+    for job in [check, lateCheck, healthCheck] { job?.backsOff = true }
+    return awaitsHealth || check != nil
   }
 
   func advance(on host: MachineHost) throws {
@@ -124,16 +152,13 @@ final class ServerNode: HostRole {
     if hasWorked, [.finish, .retry].contains(settings.onExit) {
       (processes, phase, host.hasFinished) = ([], .finished, true)
       (check, lateCheck, leaderCheck, healthCheck) = (nil, nil, nil, nil)
+      host.statements.finish = "\(end)" + (host.recentOutput.last.map { " after writing “\($0.prefix(300))”" } ?? "")
       return host.note("the command has finished")
     }
     let mayExit = settings.onExit == .restart || settings.onExit == .retry && end != .exited(0)
-    // A Compose file allows restarts as a precaution, and does not say that they are expected.
-    if mayExit, !hasWorked, !host.hasDiskError, settings.container.source != nil {
-      host.statements.exit = host.failure(after: end, of: process).detail
-    }
     let subject = name.map { "ran the process \($0), which " } ?? ""
     try host.exit(
-      after: end, of: process, isAllowed: phase == .running && (mayExit || hasCrashed),
+      after: end, of: process, isAllowed: phase == .running && (mayExit || hasCrashed), isWorkDone: hasWorked,
       subject: phase == .settingUp ? "could not be set up: the command " : subject)
   }
 
@@ -203,6 +228,7 @@ final class ServerNode: HostRole {
     try writeFiles(on: host)
     phase = .running
     host.dispensableCalls.start(settings)
+    host.statements.hasStartedServer = true
     // A server that starts again in the same incarnation of its host gets other random numbers.
     let first = host.jobs << 16
     host.jobs += 1
@@ -231,6 +257,7 @@ final class ServerNode: HostRole {
 
   private func runChecks(on host: MachineHost) throws {
     try checkHealth(on: host)
+    if host.hasListened, !hasListened { hasListened = host.network.stack.acceptsConnections }
     if !host.hasServed, settings.health == nil { host.hasServed = host.network.stack.acceptsConnections }
     if let end = settlesAt {
       if host.network.stack.acceptsConnections || end <= host.clock || host.hasAnnouncedSetup {

@@ -159,8 +159,8 @@ struct ClientSetup: Sendable {
   let servers: [Int]
   /// Its number among the clients with the same settings, from 0.
   var number = 0
-  /// How many final reads go to each server, if the client chooses the servers; nil if its operations name them.
-  var readsPerServer: UInt64?
+  /// Whether nodes can join or leave, or clients differ, so that operations cannot name their servers in advance.
+  var choosesServers = false
   /// Whether any server exports traces.
   var passesContext = false
 
@@ -168,12 +168,16 @@ struct ClientSetup: Sendable {
 
   /// The node that gets an operation which names none.
   ///
-  /// - Parameter choice: decides among the nodes, except for a final read.
-  func server(for request: RequestID, choice: UInt64, on host: MachineHost) -> String {
-    let serving = readsPerServer == nil ? [] : servers.filter(host.life.serving.contains)
+  /// - Parameter choice: decides among the nodes.
+  func server(choice: UInt64, on host: MachineHost) -> String {
+    let serving = choosesServers ? servers.filter(host.life.serving.contains) : []
     let candidates = serving.isEmpty ? servers : serving
-    let isFinal = request.rawValue >= RequestID.firstFinal
-    let place = isFinal ? (request.rawValue - RequestID.firstFinal) / (readsPerServer ?? 1) : choice
-    return host.cluster.names[candidates[Int(place % UInt64(candidates.count))]]
+    return host.cluster.names[candidates[Int(choice % UInt64(candidates.count))]]
+  }
+
+  /// - Parameter host: the index of a client with these settings.
+  func routes(from host: Int) -> [Route] {
+    let namesServer = client.staysAlive || client.operations.values.contains(where: \.namesServer)
+    return namesServer ? servers.map { Route(client: host, server: $0) } : [Route(client: host, server: nil)]
   }
 }

@@ -73,17 +73,18 @@ extension ServerSettings: ProcessSettings {
     faults: actions,
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
-      chooses: true))
+      chooses: true), measures: [.automaticRestarts])
   package func finalReads(of workload: any Workload) -> FinalReads {
     let clients = clients.map(\.client)
     let canRead = clients.allSatisfy { client in
       client.staysAlive || workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
     }
-    return clients.allSatisfy(\.staysAlive) ? .always : canRead ? .ifThereIsTime : .never
+    return canRead ? .afterSettling : .never
   }
 
   package var findsLeader: Bool { nodes.indices.contains { program(of: $0).leader != nil } }
   package var hasHealthChecks: Bool { nodes.indices.contains { program(of: $0).health != nil } }
+  package var runsCommands: Bool { true }
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
   /// Each host is a set of real processes.
@@ -247,9 +248,9 @@ extension ServerSettings: ProcessSettings {
     let requests = scenario.workload.flatMap {
       $0.isGenerated ? arrivals(of: $0, namingServers: namesServers) : nil
     }
-    let reads = requests?.source.finalReads.count { $0.server == askedNodes.last } ?? 0
+    let routes = clients.enumerated().flatMap { $1.routes(from: nodes.count + $0) }
     let passesContext = nodes.indices.contains { program(of: $0).exportsTraces }
-    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, telemetry) {
+    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
       [clients] index, variant in
       guard index >= nodes.count else { return ServerNode(variant?.programs[index] ?? program(of: index)) }
       // Clients start when the cluster is ready.
@@ -258,9 +259,9 @@ extension ServerSettings: ProcessSettings {
       }
       var setup = clients[(index - nodes.count) % clients.count]
       setup.number = (index - nodes.count) / clients.count
-      setup.readsPerServer = namesServers ? nil : UInt64(max(1, reads))
+      setup.choosesServers = !namesServers
       setup.passesContext = passesContext
-      guard workload.isGenerated else { return ReportingClient(setup, workload) }
+      guard workload.isGenerated else { return ReportingClient(setup, workload, stopsEarly: scenario.workload?.stop != .zero + scenario.duration) }
       return setup.client.staysAlive ? LineClient(setup, workload) : CommandClient(setup, workload)
     }
     plan.startUp = life.startUp
@@ -276,7 +277,7 @@ extension ServerSettings: ProcessSettings {
 
   private func arrivals(of workload: Scenario.WorkloadPlan, namingServers: Bool) -> Arrivals<Generator> {
     let (servers, client) = (askedNodes, clients[0].client)
-    var arrivals = workload.arrivals(nodes: nodes.count, servers: servers) { $0 }
+    var arrivals = workload.arrivals(nodes: nodes.count) { $0 }
     let isStore = workload.operations.base is Register
     arrivals.source.adapt = { operation, number, choices in
       if isStore { operation.key = operation.key.map { .text("k\($0)") } }

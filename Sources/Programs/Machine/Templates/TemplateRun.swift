@@ -91,6 +91,11 @@ final class TemplateRun {
     return true
   }
 
+  /// The planned duration is over. Running commands go on, and no further driver starts.
+  func stopDrivers() { if case .driving = phase, command(.singleton, .eventually, .finally) == nil { phase = .over } }
+
+  var runningCommand: Command? { running.first?.command }
+
   /// Why it is not ready.
   var obstacle: String {
     running.first.map { "\($0.command.name) was still running" }

@@ -22,14 +22,15 @@ package final class SharedVolume {
   /// One of its machines has lost its power. Returns a sentence for each loss.
   ///
   /// - Parameter isInUse: whether another one still runs. That one may have read the unsynced changes, so they have to stay.
-  package func losePower(keeping survival: Survival, isInUse: Bool) -> [String] {
+  package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String] {
     guard !isInUse else {
       wasSpared = wasSpared || disk.hasUnsyncedChanges
       return []
     }
     hasLostPower = true
     disk.endProcesses()
-    return disk.losePower(keeping: survival).map { "in the volume \(name), \($0)" }
+    let prefix = "in the volume \(name), "
+    return disk.losePower(keeping: survival, mayLose: mayLose.map { test in { test(prefix + $0) } }).map { prefix + $0 }
   }
 }
 

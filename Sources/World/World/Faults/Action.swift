@@ -66,6 +66,10 @@ struct ActionProgress: Hashable, Sendable {
   /// The hosts that have not finished it, each with the incarnation in which it began.
   var pending: [NodeID: UInt32] = [:]
   var resumesAt = Instant.zero
+  /// Whether a host has received an order. A command that fails may still have had its effect.
+  var hasGivenOrder = false
+  /// Whether the action was resumed, and waits until the servers that it had stopped have stopped again.
+  var awaitsStop = false
 }
 
 extension Action {
@@ -100,18 +104,22 @@ extension Action {
   }
 }
 
+extension FaultRecord.Occurrence {
+  /// Whether no other fault was active at the same time. `all` includes this occurrence.
+  func isAlone(among all: [Self]) -> Bool {
+    all.count { $0.from <= until ?? .never && from <= $0.until ?? .never } == 1
+  }
+}
+
 extension Recording {
   /// One sentence for each fault with an action that never succeeded. That of a repeating fault is excused if another fault was
   /// active during each attempt.
   package var failedActions: [String] {
     let all = faults.flatMap(\.occurrences)
-    func isAlone(_ one: FaultRecord.Occurrence) -> Bool {
-      all.count { $0.from <= one.until ?? .never && one.from <= $0.until ?? .never } == 1
-    }
     return faults.compactMap { fault in
       let failed = fault.occurrences.first { one in
         one.failure != nil && !fault.occurrences.contains { $0.branch == one.branch && $0.failure == nil }
-          && (fault.timed || isAlone(one))
+          && (fault.timed || one.isAlone(among: all))
       }
       return failed?.failure.map { "“\(fault.name)” \(fault.timed ? "failed" : "never succeeded:") \($0)" }
     }
@@ -141,6 +149,10 @@ extension Simulation {
       default: return false
       }
     }
+    if progress.awaitsStop, fault.hosts.contains(where: { plan.system?.service(of: $0.index) != .stopped }) {
+      return false
+    }
+    progress.awaitsStop = false
     progress.pending = [:]
     progress.step += 1
     if progress.step == action.steps.count {
@@ -182,6 +194,7 @@ extension Simulation {
       return nil
     case .order(let task, _):
       guard unavailable == nil else { return unavailable }
+      changeFault(fault.number) { $0.progress?.hasGivenOrder = true }
       give(Order(number: fault.number, subject: subject, task: task), to: host, by: fault, hasEffect: false)
     case .stop:
       guard unavailable == nil else { return unavailable }
@@ -228,7 +241,7 @@ extension Simulation {
     guard let progress = fault.progress, let action = fault.action.fault as? any Action else { return }
     let host = progress.pending.keys.min() ?? progress.turns[0][0]
     let awaited =
-      switch action.steps[progress.step].kind {
+      switch action.steps[max(0, progress.step)].kind {
       case _ where !isUp(host.index): "it was down"
       case .order(let task, _): "it was still to \(task.summary)"
       case .stop: "it had not stopped"
@@ -244,7 +257,11 @@ extension Simulation {
       give(Order(number: fault.number, subject: other, task: nil), to: other, by: fault, hasEffect: false)
     }
     faults.credit(.actionsFailed, fault: Int32(fault.index))
-    faults.records[fault.index].occurrences[fault.occurrence].failure = "on \(plan.names[host.index]): \(reason)"
+    // A resumed action that fails again keeps its first reason.
+    let failure =
+      faults.records[fault.index].occurrences[fault.occurrence].failure ?? "on \(plan.names[host.index]): \(reason)"
+    faults.records[fault.index].occurrences[fault.occurrence].failure = failure
+    noteInterruption(of: fault, failure: failure)
     write("(the action “\(fault.action.kind)” fails: \(reason))", isHighlighted: true, by: host.index)
   }
 }

@@ -31,7 +31,7 @@ package struct HostState: Hashable, Sendable {
 
 /// A fault that acts at the moment, with its selectors resolved to hosts.
 package struct ActiveFault: Hashable, Sendable {
-  package let number: UInt32
+  package internal(set) var number: UInt32
   /// The index of the fault in the plan.
   package let index: Int
   /// The index of this occurrence in the fault's record.
@@ -91,6 +91,7 @@ package struct ActiveFault: Hashable, Sendable {
   var active: [ActiveFault] = []
   var waiting: [Waiting] = []
   var armed: [Armed] = []
+  var interrupted: [InterruptedAction] = []
   /// No fault begins before this moment.
   var stoppedUntil = Instant.zero
   private var nextNumber: UInt32 = 0

@@ -108,7 +108,7 @@ extension Simulation {
       case .wakes(let other): wake(other)
       case .clusterIsReady: finishStartUp()
       case .stopsFaults(let length): stopFaults(for: length)
-      case .needsTime(let length): plan.duration = max(plan.duration, now + length - Instant.zero)
+      case .needsTime(let length): extend(by: length)
       }
     }
     continueActions()

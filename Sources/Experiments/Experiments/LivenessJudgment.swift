@@ -1,0 +1,115 @@
+import FaultlineNode
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Turns what did not come back in a run of real programs into findings. A failure is a violation, unless the scenario, a client or
+/// an unfinished action may have caused it.
+struct LivenessJudgment {
+  private let run: Run
+  private let clients: ClientMeasures
+  private let processes: ProcessReport?
+  private let interrupted: [InterruptedAction]
+
+  init(_ run: Run, _ clients: ClientMeasures, _ processes: ProcessReport?, interrupted: [InterruptedAction]) {
+    self.run = run
+    self.clients = clients
+    self.processes = processes
+    self.interrupted = interrupted
+  }
+
+  private var occurrences: [FaultRecord.Occurrence] { clients.recording.faults.flatMap(\.occurrences) }
+
+  /// At most one finding for each default check, and none for a check that has passed. It may run the baseline.
+  func findings(while goesOn: @escaping () -> Bool) throws(Interrupted) -> [Finding] {
+    guard let processes, let report = processes.settling, processes.limit == nil else { return [] }
+    let skipped = run.scenario.settle.skipped
+    var failures = (hungTests + report.failures).filter { !skipped.contains($0.check) }
+    let firstFault = occurrences.map(\.from).min() ?? .never
+    let quitters = skipped.contains(.workerKeepsRunning) ? [] : processes.finished.filter { $0.at >= firstFault }
+    let isUnproven = !failures.isEmpty && !failures.contains(where: \.hasWorked)
+    var baseline: RecoveryRecord?
+    if isUnproven || !quitters.isEmpty {
+      let length = quitters.last.map { $0.at - clients.recording.readyAt } ?? .zero
+      baseline = try run.scenario.baseline(seed: run.seed, lastingAtLeast: length, while: goesOn)?.recovery
+    }
+    for exit in quitters where baseline?.finished.contains(exit.process) == false {
+      let detail =
+        "at \(HumanFormat.moment(exit.at.nanoseconds)), \(clients.recording.processes[exit.process]) \(exit.detail). "
+        + "Without faults, it keeps running"
+      failures.insert(.init(.workerKeepsRunning, detail), at: 0)
+    }
+    var reported: Set<String> = []
+    let findings = failures.map { finding(for: $0, report, worksWithoutFaults: baseline?.isComplete == true) }
+    let violated = findings.filter { $0.outcome == .violated }
+    return (violated.isEmpty ? findings : violated).filter { reported.insert($0.name).inserted }
+  }
+
+  private func finding(for failure: SettleReport.Failure, _ report: SettleReport, worksWithoutFaults: Bool) -> Finding {
+    guard report.damagedNodes.isEmpty else {
+      let reason = "a fault had damaged the files of \(report.damagedNodes.listed), and \(failure.detail)"
+      return Finding(name: Finding.service, outcome: .inconclusive, detail: reason)
+    }
+    let misconfiguration = failure.hasWorked || worksWithoutFaults ? nil : "it never worked, so check the scenario"
+    guard let excuse = failure.excuse ?? actionExcuse ?? misconfiguration else {
+      return Finding(name: failure.check.rawValue, outcome: .violated, detail: failure.detail)
+    }
+    return Finding(name: Finding.liveness, outcome: .inconclusive, detail: "\(failure.detail) (\(excuse))")
+  }
+
+  /// The tests that timed out although no fault was active for at least half of their time.
+  private var hungTests: [SettleReport.Failure] {
+    clients.operations.filter { $0.name == "test" && clients.error(of: $0) == "timeout" }.compactMap { test in
+      let lastFault = occurrences.filter { $0.from < test.ended }.map { $0.until ?? test.ended }.max() ?? .zero
+      let length = test.ended - test.invoked
+      guard test.ended - lastFault >= length / 2 else { return nil }
+      let client = clients.recording.processes[clients.recording.history[test.invocation].process]
+      return .init(
+        .testEnds,
+        "the test that \(client) began at \(HumanFormat.moment(test.invoked.nanoseconds)) hung until its timeout of "
+          + HumanFormat.duration(length.count))
+    }
+  }
+
+  // MARK: Unfinished actions
+
+  private var actionExcuse: String? { interrupted.first.map(Self.excuse) }
+
+  private static func excuse(for action: InterruptedAction) -> String {
+    "the cause may be an unfinished action: \(action.sentence)"
+  }
+
+  /// A missed recovery is inconclusive if the system never came back and the servers may not be the cause.
+  func excuse(_ finding: Finding) -> Finding {
+    guard finding.outcome == .violated, let report = processes?.settling else { return finding }
+    let isPermanent = finding.name == "eventually" || finding.name == "recovers" && !report.failures.isEmpty
+    guard isPermanent, let excuse = report.failures.first?.excuse ?? actionExcuse else { return finding }
+    return Finding(name: finding.name, outcome: .inconclusive, detail: "\(finding.detail) (\(excuse))")
+  }
+
+  /// A server that an action has left half changed, such as a removed member, may be right to exit.
+  func excuse(_ violations: [Violation]) -> (violations: [Violation], excused: Finding?) {
+    guard let first = violations.first, first.invariant == "process-runs",
+      let action = interrupted.first(where: { $0.halfChangedHosts.contains { $0.index == first.process } })
+    else { return (violations, nil) }
+    let detail = "\(first.detail) (\(Self.excuse(for: action)))"
+    let others = violations.filter { $0.process != first.process || $0.invariant != first.invariant }
+    return (others, Finding(name: Finding.liveness, outcome: .inconclusive, detail: detail))
+  }
+}
+
+extension Scenario {
+  /// Runs the scenario without its faults; nil if it has none. Actions that stop no server stay, because they may set up the
+  /// cluster or submit its work.
+  func baseline(seed: UInt64, lastingAtLeast length: Nanoseconds = .zero, while goesOn: @escaping () -> Bool)
+    throws(Interrupted) -> RunResult?
+  {
+    var baseline = self
+    baseline.faults.removeAll { $0.actions.contains { ($0.fault as? any Action)?.endsServers ?? true } }
+    guard baseline.faults.count < faults.count else { return nil }
+    baseline.duration = max(duration, length)
+    baseline.choices = []
+    return try Run(baseline, seed: seed, telemetry: .off).perform(progress: { _ in goesOn() })
+  }
+}

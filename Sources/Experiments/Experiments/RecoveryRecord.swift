@@ -1,0 +1,44 @@
+import FaultlinePrimitives
+import FaultlineScenarios
+
+/// How real programs came back from their faults, for reports and diagnoses.
+package struct RecoveryRecord: Hashable, Sendable {
+  /// The automatic restarts.
+  package let exits: [ProcessExit]
+  package let failovers: Int
+  /// The nodes whose command has finished.
+  let finished: [Int]
+  /// Whether the run completed all phases, and everything came back.
+  let isComplete: Bool
+  let waits: [String]
+  /// What the settle and verify phases did; nil unless the record is complete.
+  let sentence: String?
+
+  init(_ report: ProcessReport) {
+    exits = report.exits
+    failovers = report.failovers
+    finished = report.finished.map(\.process)
+    isComplete = report.settling?.failures.isEmpty == true
+    waits = report.settling?.waits ?? []
+    sentence = isComplete ? report.settling.map(Self.describe) : nil
+  }
+
+  private static func describe(_ report: SettleReport) -> String {
+    let time = report.settlingTime
+    var parts = [time == .zero ? "settled at once" : "settled in \(HumanFormat.duration(time.count))"]
+    if report.finalReads > 0 { parts.append(HumanFormat.count(UInt64(report.finalReads), "final read")) }
+    if report.replacedClients > 0 {
+      parts.append("a client was replaced after an error \(HumanFormat.count(UInt64(report.replacedClients), "time"))")
+    }
+    if !report.damagedNodes.isEmpty { parts.append("not verified because of damaged files: \(report.damagedNodes.listed)") }
+    return parts.joined(separator: ", ")
+  }
+
+  /// One sentence for each node that was restarted.
+  func restarts(names: [String]) -> [String] {
+    Dictionary(grouping: exits, by: \.process).sorted { $0.key < $1.key }.map { process, exits in
+      "\(names[process]) was restarted \(HumanFormat.count(UInt64(exits.count), "time")). "
+        + "At \(HumanFormat.moment(exits[0].at.nanoseconds)), it \(exits[0].detail)"
+    }
+  }
+}

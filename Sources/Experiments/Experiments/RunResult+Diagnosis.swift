@@ -1,0 +1,143 @@
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineStorage
+import FaultlineSystem
+import FaultlineWorld
+import Glibc
+
+extension RunResult {
+  /// The result with the tested causes of its violation. For real programs, this takes further runs, so only results that a person
+  /// reads are diagnosed. The verdict and the digest do not change.
+  ///
+  /// - Throws: `Interrupted` if `goesOn` returned false.
+  package func diagnosed(while goesOn: @escaping () -> Bool = { !Interruption.isRequested }) throws(Interrupted) -> RunResult {
+    guard verdict == .violation, let recovery, notRepeatable == nil else { return self }
+    var result = self
+    var search = LossSearch(self, while: goesOn)
+    result.losses = try search.cause()
+    var clauses = [result.losses].compactMap(\.self)
+    let first = findings.firstIndex { $0.outcome == .violated }
+    if violations.isEmpty, let first, findings[first].isAboutLiveness {
+      clauses += recovery.waits.prefix(Self.mostWaits)
+      let baseline = try scenario.baseline(seed: seed, while: goesOn)
+      clauses += baseline.map { NewErrors(in: recording, comparedWith: $0.recording).clauses } ?? []
+    }
+    guard !clauses.isEmpty, let place = first ?? findings.indices.first else { return result }
+    result.findings[place].detail += " (\(clauses.joined(separator: "; ")))"
+    return result
+  }
+
+  private static let mostWaits = 2
+}
+
+extension Finding {
+  fileprivate var isAboutLiveness: Bool { DefaultCheck(rawValue: name) != nil || ["recovers", "eventually"].contains(name) }
+}
+
+/// Finds the lost data that a failure needs, by repeating the run with fewer losses.
+private struct LossSearch {
+  private static let mostRuns = 16
+  private static let mostNamedLosses = 3
+
+  /// The failing run with the fewest losses so far.
+  private var best: RunResult
+  private let goesOn: () -> Bool
+  private var runs = 0
+
+  init(_ result: RunResult, while goesOn: @escaping () -> Bool) {
+    best = result
+    self.goesOn = goesOn
+  }
+
+  /// The last loss of each file before the failure, the latest first.
+  private var losses: [(subject: String, sentence: String, at: Instant)] {
+    let failure = best.failedAt ?? best.end
+    let faults = best.recording.faults.flatMap(\.occurrences).filter { $0.from <= failure }.sorted { $0.from > $1.from }
+    let all = faults.flatMap { fault in
+      fault.losses.map { (subject: CrashState.Loss.subject(of: $0), sentence: $0, at: fault.from) }
+    }
+    var seen: Set<String> = []
+    return all.filter { seen.insert($0.subject).inserted }
+  }
+
+  /// A clause about the losses; nil unless the run passes without them.
+  mutating func cause() throws(Interrupted) -> String? {
+    guard !losses.isEmpty, try run(losing: []).verdict == .pass else { return nil }
+    try minimize()
+    let needed = losses
+    guard let last = needed.first else { return nil }
+    let hidden = needed.count - Self.mostNamedLosses
+    return "after the power loss at \(HumanFormat.moment(last.at.nanoseconds)), by the rules of "
+      + "\(best.scenario.fileSystem.rawValue), " + needed.prefix(Self.mostNamedLosses).map(\.sentence).joined(separator: "; ")
+      + (hidden > 0 ? "; and \(hidden) more" : "") + "; the run passes if nothing is lost"
+  }
+
+  /// Removes ever smaller groups of losses, as delta debugging does (Zeller and Hildebrandt, 2002).
+  private mutating func minimize() throws(Interrupted) {
+    var subjects = losses.map(\.subject)
+    var size = subjects.count
+    while size > 1 {
+      size = (min(size, subjects.count) + 1) / 2
+      var start = 0
+      while start < subjects.count, runs < Self.mostRuns {
+        let rest = Array(subjects[..<start] + subjects.dropFirst(start + size))
+        if !rest.isEmpty, case let result = try run(losing: rest), result.violatedCheck == best.violatedCheck {
+          best = result
+          subjects = rest
+        } else {
+          start += size
+        }
+      }
+    }
+  }
+
+  private mutating func run(losing subjects: [String]) throws(Interrupted) -> RunResult {
+    runs += 1
+    var run = Run(best.scenario.changed { $0.allowedLosses = Set(subjects) }, seed: best.seed, telemetry: .off)
+    run.requiredFaults = .none
+    return try run.perform(progress: { [goesOn] _ in goesOn() })
+  }
+}
+
+extension RunResult {
+  fileprivate var violatedCheck: String? {
+    violations.first?.invariant.description ?? findings.first { $0.outcome == .violated }?.name
+  }
+}
+
+/// The error lines of a run that its baseline does not have. Lines that differ only in their numbers count as equal.
+private struct NewErrors {
+  private static let signs = ["err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn"]
+  private static let mostLines = 3
+  private static let longestLine = 200
+
+  let clauses: [String]
+
+  init(in recording: Recording, comparedWith baseline: Recording) {
+    let known = Set(Self.errors(in: baseline).map { FailureFingerprint.shape(of: $0.text) })
+    let groups = Dictionary(grouping: Self.errors(in: recording)) { FailureFingerprint.shape(of: $0.text) }
+    let new = groups.filter { !known.contains($0.key) }.values.sorted { ($0[0].at, $0[0].text) < ($1[0].at, $1[0].text) }
+    // An exception often is the cause, the most frequent error is the symptom, and the last one is nearest to the hang.
+    let exception = new.firstIndex { $0[0].text.contains(/^[\w.$]*(Error|Exception)\b|^panic/) }
+    let frequent = new.indices.max { new[$0].count < new[$1].count }
+    var seen: Set<Int> = []
+    let chosen = ([exception, frequent].compactMap(\.self) + new.indices.reversed()).filter { seen.insert($0).inserted }
+    clauses = chosen.prefix(Self.mostLines).enumerated().map { position, index in
+      let (line, count) = (new[index][0], new[index].count)
+      return (position == 0 ? "only with faults, " : "")
+        + "\(recording.processes[line.process]) wrote “\(line.text.prefix(Self.longestLine))”"
+        + (count > 1 ? " \(HumanFormat.count(UInt64(count), "time"))" : "")
+    }
+  }
+
+  private static func errors(in recording: Recording) -> [ProcessOutput.Line] {
+    recording.output.lines.filter { line in
+      // Faultline's own remarks are in parentheses, and the verdict already has the clients' last error.
+      let isOwn = line.text.hasPrefix("(") && line.text.hasSuffix(")") || line.text.hasPrefix(#"{"type""#)
+      guard !isOwn else { return false }
+      let text = line.text.lowercased()
+      return signs.contains { strstr(text, $0) != nil }
+    }
+  }
+}

@@ -1,0 +1,47 @@
+import FaultlineLanguage
+import FaultlinePrimitives
+import FaultlineScenarios
+
+extension SettlePlan {
+  static let keys = Section(
+    "For real programs: how long the run waits for them after the faults. See [verdicts.md](verdicts.md).", SettlePlan()
+  ) {
+    Key("within", \.limit, .positiveDuration, "The virtual time that the system has to come back.")
+    Key(
+      "skip", \.skipped, checks,
+      "Default checks that do not apply: \(alternatives(DefaultCheck.allCases.map { "`\($0.rawValue)`" }))."
+    ).written { !$0.skipped.isEmpty }.otherwise("none")
+  }
+
+  private static var checks: Format<[DefaultCheck]> {
+    let name: SchemaValue = ["enum": .words(DefaultCheck.allCases.map(\.rawValue))]
+    return Format(
+      read: { field throws(ScenarioError) in
+        try field.oneOrMore("names of checks").map { name throws(ScenarioError) in try name.word(DefaultCheck.self) }
+      }, write: { Spelling.list($0.map(\.rawValue)) }, schema: ["anyOf": [name, ["type": "array", "items": name]]])
+  }
+}
+
+extension EventualCheck {
+  static let keys: [Key<EventualCheck>] = [
+    Key("command", \.command, commandFormat, "A shell command, or a list of words. It has to exit with 0.").required,
+    Key("within", \.within, .positiveDuration, "How long the command is retried.").required,
+    Key("node", \.node, Format<String>.text, "The node that runs the command. The default is the first one."),
+  ]
+
+  private static var commandFormat: Format<Command> {
+    Format(
+      read: { field throws(ScenarioError) in
+        let expected = "a command, as a string or a list of words"
+        let words = try field.oneOrMore(expected).map { word throws(ScenarioError) in try word.text(expected) }
+        guard !words[0].allSatisfy(\.isWhitespace) else { throw field.mismatch(expected: expected) }
+        return if case .list = field.value.content { .words(words) } else { .shell(words[0]) }
+      },
+      write: { command in
+        switch command {
+        case .shell(let text): Spelling.quoted(text)
+        case .words(let words): Spelling.list(words.map(Spelling.quoted))
+        }
+      }, schema: ["anyOf": [["type": "string"], ["type": "array", "minItems": 1]]])
+  }
+}

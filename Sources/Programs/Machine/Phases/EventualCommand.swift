@@ -1,0 +1,68 @@
+import FaultlinePrimitives
+import FaultlineScenarios
+
+/// Runs the command of an `eventually` expectation until it succeeds or its time is over.
+final class EventualCommand: HostTask {
+  /// The time that the attempt at the limit has to end.
+  private static let grace = Nanoseconds.seconds(1)
+
+  private let check: EventualCheck
+  private let patience: Patience
+  private var job: Job?
+  private var begunAt = Instant.zero
+  private var retryAt = Instant.zero
+  private var unread: Job.Result?
+  private var lastFailure: String?
+
+  init(_ check: EventualCheck, start: Instant) {
+    self.check = check
+    patience = Patience(start: start, limit: check.within)
+  }
+
+  private var command: ServerCommand {
+    switch check.command {
+    case .shell(let text): .text(text)
+    case .words(let words): .list(words)
+    }
+  }
+
+  /// Returns whether the report has the result.
+  func follow(_ simulation: inout MachineSimulation, _ hosts: [MachineHost], _ context: SettleContext) -> Bool {
+    let host = context.nodes.map { hosts[$0] }.first { check.node == nil || check.node == $0.name }
+    let result = if let host { attempt(on: host, &simulation) } else { SettleReport.CommandResult?.some(.couldNotRun("its node is absent")) }
+    hosts[0].ledger.report.commands[check] = result
+    return result != nil
+  }
+
+  private func attempt(on host: MachineHost, _ simulation: inout MachineSimulation) -> SettleReport.CommandResult? {
+    let now = simulation.now
+    if let result = exchange(&unread, with: nil) {
+      guard let failure = result.failure else { return .passed(after: now - patience.start) }
+      if result.isMissing { return .couldNotRun("on \(host.name), \(failure)") }
+      lastFailure = failure
+      retryAt = patience.isOver(at: begunAt) ? .never : patience.nextAttempt(after: now)
+    }
+    guard retryAt != .never, now - patience.start < check.within + Self.grace else {
+      let otherwise = job == nil ? "the node was down" : "`\(command.line.prefix(80))` did not end"
+      host.ledger.report.waits += [WaitAnalysis([host]).describe(host)].compactMap { lastFailure == nil ? $0 : nil }
+      job = nil
+      return .failed("on \(host.name), \(lastFailure ?? otherwise)")
+    }
+    guard job == nil, now >= retryAt, host.role != nil else { return nil }
+    job = Job(command, label: "eventually")
+    begunAt = now
+    host.tasks.append(self)
+    simulation.wake(host.index)
+    return nil
+  }
+
+  var deadline: Instant { job?.deadline ?? .never }
+
+  func advance(on host: MachineHost) throws -> Bool {
+    unread = try job?.advance(on: host)
+    if unread != nil { job = nil }
+    return job != nil
+  }
+
+  func end(on host: MachineHost) { job = nil }
+}

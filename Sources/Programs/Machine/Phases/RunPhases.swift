@@ -1,0 +1,203 @@
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorkloads
+import FaultlineWorld
+
+typealias MachineSimulation = Simulation<MachineProgram, MachineChecker>
+
+/// What is fixed once the faults have healed.
+struct SettleContext {
+  let healedAt: Instant
+  /// The nodes that have to come back.
+  let nodes: [Int]
+  var patience: Patience
+}
+
+/// Ends a run of real programs on a condition. After the planned duration, it extends the run until the faults have healed, the system
+/// has settled, and the verification is complete. docs/verdicts.md describes the phases.
+///
+/// It only records observations in a `SettleReport`, and decides no verdict.
+final class RunPhases {
+  private enum Phase {
+    case faults, healing
+    case settling(SettleContext), verifying(SettleContext)
+    /// A node may have crashed during the verification.
+    case confirming(SettleContext)
+    case complete
+  }
+
+  /// The conditions are polled at this interval at first, and later at a fraction of the time that has passed.
+  private static let shortestInterval = Nanoseconds.milliseconds(10)
+  private static let longestInterval = Nanoseconds.milliseconds(250)
+  private static let pollsInElapsedTime: Int64 = 100
+  /// The default limit would take minutes of real time.
+  private static let realTimeLimit = Nanoseconds.seconds(10)
+  /// How long interrupted actions are retried. A command that has already had its effect fails every time.
+  private static let timeForActions = Nanoseconds.seconds(30)
+
+  private let scenario: Scenario
+  private let hosts: [MachineHost]
+  private let verifier: (any ServiceVerifier)?
+  private var phase = Phase.faults
+  private var begunAt = Instant.zero
+  private var seenCompletions = 0
+  private var actionRetries: (patience: Patience, next: Instant)?
+  private var isServing = false
+  private var commands: [EventualCommand] = []
+  /// What processes were waiting for while the last operations of the workload were in flight.
+  private var clientWaits: [String] = []
+  private var stuckNodes: [Int] = []
+
+  init(_ scenario: Scenario, hosts: [MachineHost], verifier: (any ServiceVerifier)?) {
+    self.scenario = scenario
+    self.hosts = hosts
+    self.verifier = verifier
+  }
+
+  private var ledger: ServiceLedger { hosts[0].ledger }
+  private var life: ClusterLife { hosts[0].life }
+
+  /// Whether an operation has ended since the last call of `advance`, which can then send the next one at once.
+  var hasNews: Bool { if case .faults = phase { false } else { ledger.completions != seenCompletions } }
+
+  /// Called between two events: whenever the run reaches its current end, and if there are news.
+  func advance(_ simulation: inout MachineSimulation) {
+    guard life.isReady, simulation.checker.processes?.limit == nil else { return }
+    seenCompletions = ledger.completions
+    while let next = nextPhase(&simulation) { phase = next }
+    guard !ledger.isComplete else { return }
+    let interval = (simulation.now - begunAt) / Self.pollsInElapsedTime
+    simulation.extend(by: min(max(Self.shortestInterval, interval), Self.longestInterval))
+  }
+
+  /// nil if the current phase continues.
+  private func nextPhase(_ simulation: inout MachineSimulation) -> Phase? {
+    switch phase {
+    case .faults:
+      begunAt = simulation.now
+      simulation.stopInjectingFaults()
+      life.template?.stopDrivers()
+      return .healing
+    case .healing:
+      guard let healedAt = simulation.healedAt, haveActionsEnded(&simulation), haveOperationsEnded(at: simulation.now)
+      else { return nil }
+      return .settling(beginSettling(&simulation, healedAt: healedAt))
+    case .settling(let context):
+      guard settle(&simulation, context) else { return nil }
+      ledger.report.settlingTime = simulation.now - begunAt
+      return .verifying(context)
+    case .verifying(var context):
+      guard verifier?.verify(&simulation, context) ?? true else { return nil }
+      context.patience = context.patience.restarted(at: simulation.now)
+      return .confirming(context)
+    case .confirming(let context):
+      backOffRestarts(&simulation, context)
+      guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
+      completeReport(context)
+      return .complete
+    case .complete: return nil
+    }
+  }
+
+  // MARK: Healing
+
+  private func haveActionsEnded(_ simulation: inout MachineSimulation) -> Bool {
+    guard simulation.canResumeActions, simulation.healedCore == nil else { return true }
+    let now = simulation.now
+    let (patience, next) = actionRetries ?? (Patience(start: now, limit: Self.timeForActions), now)
+    guard !patience.isOver(at: now) else { return true }
+    guard now >= next else { return false }
+    simulation.resumeAction(within: Self.timeForActions)
+    actionRetries = (patience, patience.nextAttempt(after: now))
+    return false
+  }
+
+  /// Each generated operation has a timeout, so this wait needs no limit.
+  private func haveOperationsEnded(at now: Instant) -> Bool {
+    guard let workload = scenario.workload, workload.isGenerated,
+      let oldest = ledger.open.values.min(by: { ($0.invokedAt, $0.client) < ($1.invokedAt, $1.client) })
+    else { return true }
+    // The timeout kills a hung test, and its connections with it.
+    if workload.operations.base is TestRuns, clientWaits.isEmpty, now - oldest.invokedAt >= workload.timeout / 2 {
+      let analysis = WaitAnalysis(hosts)
+      clientWaits = analysis.halfOpen.isEmpty ? [analysis.describe(hosts[oldest.client])].compactMap(\.self) : analysis.halfOpen
+    }
+    return false
+  }
+
+  // MARK: Settling
+
+  private func beginSettling(_ simulation: inout MachineSimulation, healedAt: Instant) -> SettleContext {
+    let exits = simulation.checker.processes?.exits ?? []
+    let present = (simulation.healedCore ?? Array(scenario.cluster.nodes.indices)).filter { !life.absent.contains($0) }
+    // A server is right to refuse to start with damaged files.
+    let refusing = present.filter { node in
+      hosts[node].isDamaged && exits.contains { $0.process == node && $0.reason == .diskError }
+        && hosts[node].service != .ready
+    }
+    ledger.report.damagedNodes = refusing.map { hosts[$0].name }
+    let nodes = refusing == present ? present : present.filter { !refusing.contains($0) }
+    for node in nodes {
+      guard let server = hosts[node].role as? ServerNode else { continue }
+      if server.repeatChecks(includingReadiness: verifier == nil) { simulation.wake(node) }
+    }
+    for case .eventually(let check) in scenario.expectations {
+      commands.append(EventualCommand(check, start: simulation.now))
+    }
+    let isRealTime = scenario.cluster.program.processes?.isRealTime == true
+    let limit = isRealTime && scenario.settle.limit == SettlePlan().limit ? Self.realTimeLimit : scenario.settle.limit
+    let bound = scenario.recovery?.bound ?? .zero
+    let patience = Patience(start: simulation.now, limit: max(limit, bound), measuredTime: bound)
+    return SettleContext(healedAt: healedAt, nodes: nodes, patience: patience)
+  }
+
+  private func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
+    backOffRestarts(&simulation, context)
+    if !isServing { isServing = verifier?.settle(&simulation, context) ?? true }
+    commands.removeAll { $0.follow(&simulation, hosts, context) }
+    let test = life.template?.runningCommand
+    guard test == nil || context.patience.isOver(at: simulation.now) else { return false }
+    guard isServing, commands.isEmpty, areNodesDecided(&simulation, context) else { return false }
+    if let test {
+      let detail = "\(test.name) was still running after \(context.patience.limitText) without a fault"
+      ledger.report.failures.append(.init(.testEnds, detail))
+      stuckNodes.append(test.node)
+    }
+    return true
+  }
+
+  /// A crash loop would otherwise cost hundreds of starts.
+  private func backOffRestarts(_ simulation: inout MachineSimulation, _ context: SettleContext) {
+    simulation.setRestartDelay(max(scenario.cluster.restartAfter, context.patience.backoff(at: simulation.now)))
+  }
+
+  /// Whether all nodes are back, or the report names those that have missed the limit.
+  private func areNodesDecided(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
+    let now = simulation.now
+    let exits = simulation.checker.processes?.exits ?? []
+    let checksCrashLoop = !scenario.settle.skipped.contains(.noCrashLoop)
+    let failures = context.nodes.compactMap { node in
+      let watch = NodeWatch(host: hosts[node], hasClients: verifier != nil, checksCrashLoop: checksCrashLoop)
+      return watch.failure(exits, at: now, context).map { (node: node, failure: $0) }
+    }
+    guard failures.isEmpty || context.patience.isOver(at: now) else { return false }
+    // A dead node explains the failed operations, and so comes first.
+    ledger.report.failures.insert(contentsOf: failures.map(\.failure), at: 0)
+    stuckNodes += failures.filter { $0.failure.check != .noCrashLoop }.map(\.node)
+    return true
+  }
+
+  private func completeReport(_ context: SettleContext) {
+    let analysis = WaitAnalysis(hosts)
+    ledger.report.waits += clientWaits.isEmpty ? analysis.halfOpen : clientWaits
+    ledger.isComplete = true
+    guard !ledger.report.failures.isEmpty else { return }
+    let silent = context.nodes.filter { node in
+      let standing = ledger[.server(hosts[node].name)]
+      return standing.failure != nil && !standing.isServing(since: context.healedAt)
+    }
+    ledger.report.waits += (stuckNodes + silent).prefix(1).compactMap { analysis.describe(hosts[$0]) }
+    let damaged = Set(stuckNodes + silent).sorted().map { hosts[$0] }.filter(\.isDamaged).map(\.name)
+    ledger.report.damagedNodes += damaged.filter { !ledger.report.damagedNodes.contains($0) }
+  }
+}

@@ -1,0 +1,168 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorkloads
+
+/// Records which servers, keys and kinds of operations serve clients. All hosts of a run share the object.
+final class ServiceLedger {
+  /// Operations that can fail independently of the others.
+  struct Kind: Hashable {
+    let function: Function
+    /// A system that rejects all writes still commits read-only transactions.
+    let isWritingTransaction: Bool
+
+    init(_ operation: Operation) {
+      function = operation.function
+      isWritingTransaction =
+        operation.name == "txn" && operation.value?.elements.contains { $0.elements.first != "r" } == true
+    }
+
+    var words: String { isWritingTransaction ? "transaction with a write" : "`\(function.name)`" }
+  }
+
+  enum Subject: Hashable {
+    case cluster
+    case server(String)
+    case kind(Kind)
+    case key(Value, Kind)
+
+    /// Follows "no": `operation on n2`.
+    var words: String {
+      switch self {
+      case .cluster: "operation"
+      case .server(let name): "operation on \(name)"
+      case .kind(let kind): kind.words
+      case .key(let key, let kind): "\(kind.words) of the key \(key)"
+      }
+    }
+  }
+
+  struct Attempt {
+    let operation: Operation
+    let client: Int
+    let invokedAt: Instant
+    var outcome: Outcome?
+    /// The ledger's number of successes when it ended.
+    var successesBefore = 0
+  }
+
+  /// The most recently invoked success and failure of a subject.
+  struct Standing {
+    var success: Attempt?
+    var failure: Attempt?
+
+    var hasWorked: Bool { success != nil }
+
+    func isServing(since heal: Instant) -> Bool {
+      success.map { $0.invokedAt >= max(heal, failure?.invokedAt ?? .zero) } ?? false
+    }
+  }
+
+  private let workload: (any Workload)?
+  private var standings: [Subject: Standing] = [:]
+  /// In the order of their first use.
+  private var subjects: [Subject] = []
+  private(set) var open: [RequestID: Attempt] = [:]
+  private(set) var successes = 0
+  private(set) var completions = 0
+  /// Greater than the number of any generated operation so far.
+  private(set) var nextNumber: UInt64 = 0
+  private(set) var last: (request: RequestID, outcome: Outcome)?
+  /// By client, when it last opened a connection or sent a datagram.
+  var lastDials: [Int: Instant] = [:]
+  var witness: LossWitness?
+  var report = SettleReport()
+  var isComplete = false
+
+  init(_ workload: (any Workload)? = nil) { self.workload = workload }
+
+  subscript(subject: Subject) -> Standing { standings[subject] ?? Standing() }
+
+  /// The subjects without a success since the heal and since their last failure. Clients do not use every key again, so a key
+  /// counts only if it has failed after the heal.
+  func unproven(since heal: Instant) -> [Subject] {
+    subjects.filter { subject in
+      if case .key = subject, self[subject].failure.map({ $0.invokedAt < heal }) ?? true { return false }
+      return !self[subject].isServing(since: heal)
+    }
+  }
+
+  func isSuccess(_ outcome: Outcome, of operation: Operation) -> Bool {
+    guard outcome.kind == .fail else { return outcome.kind == .ok }
+    // A client with its own history reports a failed comparison in this way.
+    guard let error = outcome.error else { return operation.function == .cas && workload?.isGenerated == false }
+    // Another client may hold the lock until the end.
+    return operation.function == .acquire && error.hasPrefix("conflict")
+  }
+
+  func begin(_ operation: Operation, _ request: RequestID, by client: Int, at now: Instant) {
+    open[request] = Attempt(operation: operation, client: client, invokedAt: now)
+    if request.rawValue < RequestID.firstFinal { nextNumber = max(nextNumber, request.rawValue + 1) }
+  }
+
+  func end(_ request: RequestID, with outcome: Outcome) {
+    guard var attempt = open.removeValue(forKey: request) else { return }
+    last = (request, outcome)
+    completions += 1
+    witness?.observe(attempt.operation, invokedAt: attempt.invokedAt, outcome)
+    let operation = attempt.operation
+    // Some operations succeed without any request, such as the release of a lock that the client does not hold.
+    guard let workload, !workload.isGenerated || workload.probedFunctions.contains(operation.function) else { return }
+    let hasSucceeded = isSuccess(outcome, of: operation)
+    if hasSucceeded { successes += 1 }
+    attempt.outcome = outcome
+    attempt.successesBefore = successes
+    var affected = [Subject.cluster, .kind(Kind(operation))]
+    if let server = outcome.server ?? operation.server { affected.append(.server(server)) }
+    if let key = operation.key { affected.append(.key(key, Kind(operation))) }
+    let slot: WritableKeyPath<Standing, Attempt?> = hasSucceeded ? \.success : \.failure
+    for subject in affected where attempt.invokedAt >= self[subject][keyPath: slot]?.invokedAt ?? .zero {
+      if standings[subject] == nil { subjects.append(subject) }
+      standings[subject, default: Standing()][keyPath: slot] = attempt
+    }
+  }
+
+  /// The operations of a crashed client never end.
+  func dropOperations(of client: Int) {
+    for (request, attempt) in open.sorted(by: { $0.key.rawValue < $1.key.rawValue }) where attempt.client == client {
+      open[request] = nil
+      last = (request, .unknown("the client crashed"))
+    }
+  }
+}
+
+/// Makes sure that a restart is followed by a read of old data. If clients overwrote every key first, a loss could not show.
+///
+/// The witness is the key with the last acknowledged write, which is the most likely one to be lost. Until it has been read after
+/// the restart, clients read it instead of overwriting it.
+struct LossWitness {
+  private var lastWritten: Value?
+  private var lastWrittenBeforeCrash: Value?
+  private var unread: (key: Value, since: Instant)?
+
+  mutating func observeCrash() { lastWrittenBeforeCrash = lastWritten }
+
+  mutating func observeServerStart(at now: Instant) {
+    let candidate = exchange(&lastWrittenBeforeCrash, with: nil) ?? lastWritten
+    unread = (unread?.key ?? candidate).map { ($0, now) }
+  }
+
+  mutating func observe(_ operation: Operation, invokedAt: Instant, _ outcome: Outcome) {
+    guard outcome.kind == .ok else { return }
+    if Self.overwrites(operation) {
+      lastWritten = operation.key
+    } else if let unread, operation.key == unread.key, invokedAt >= unread.since {
+      self.unread = nil
+    }
+  }
+
+  /// The read that takes the place of an operation; nil if the operation can be sent.
+  func replacement(for operation: Operation) -> Operation? {
+    guard let key = unread?.key, operation.key == key, Self.overwrites(operation) else { return nil }
+    var read = Operation(.get, key: key)
+    read.server = operation.server
+    return read
+  }
+
+  private static func overwrites(_ operation: Operation) -> Bool { [.put, .delete].contains(operation.function) }
+}

@@ -1,0 +1,46 @@
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineSockets
+
+/// Describes what the processes of a stuck system are waiting for.
+struct WaitAnalysis {
+  private static let mostProcesses = 3
+
+  private let hosts: [MachineHost]
+
+  init(_ hosts: [MachineHost]) { self.hosts = hosts }
+
+  /// The peers of the host's outgoing connections that exist only on its own side.
+  func halfOpenConnections(of host: MachineHost) -> [SocketAddress] {
+    host.network.stack.rows.compactMap { row in
+      guard row.state == .established, let remote = row.remote, let peer = host.cluster.host(at: remote.ip),
+        host.network.stack.listener(on: row.local.port) == nil,
+        host.network.stack.connections.contains(where: { $0.local.port == row.local.port && $0.remote == remote })
+      else { return nil }
+      let isKnown = hosts[peer].network.stack.rows.contains {
+        $0.local.port == remote.port && $0.remote?.port == row.local.port
+      }
+      return isKnown ? nil : remote
+    }
+  }
+
+  /// `app has a connection to db:6379 that the peer no longer has (python3 waits in recvfrom)`, for each such host.
+  var halfOpen: [String] {
+    hosts.compactMap { host in
+      halfOpenConnections(of: host).first.map { peer in
+        "\(host.name) has a connection to \(host.cluster.name(of: peer)) that the peer no longer has"
+          + (blockedProcesses(of: host).map { " (\($0))" } ?? "")
+      }
+    }
+  }
+
+  /// `on n1, python3 waits in pause`; nil if no process is blocked.
+  func describe(_ host: MachineHost) -> String? { blockedProcesses(of: host).map { "on \(host.name), \($0)" } }
+
+  private func blockedProcesses(of host: MachineHost) -> String? {
+    // A shell that waits for its child says nothing.
+    let blocked = (host.virtual?.processes ?? []).filter { ![[], ["wait4"]].contains($0.blockingCalls) }
+    let clauses = Set(blocked.map { "\(host.secrets.sanitized($0.name)) waits in \($0.blockingCalls.listed)" }).sorted()
+    return clauses.isEmpty ? nil : clauses.prefix(Self.mostProcesses).joined(separator: ", ")
+  }
+}

@@ -1,0 +1,158 @@
+import FaultlineHistories
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorkloads
+
+/// Finds out through the clients whether the system serves again. Each method is called until it returns true.
+protocol ServiceVerifier: AnyObject {
+  func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
+  func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
+}
+
+/// The verifier for generated workloads. It probes each server, reads everything through each, and then probes the kinds of
+/// operations and the keys that have not succeeded since the heal. Writes come last, because they would hide a loss.
+final class WorkloadVerifier: ServiceVerifier {
+  private enum Stage { case new, probingServers, waitingToRead(until: Instant), reading, probingWrites }
+
+  /// How many generated operations are searched for one with a certain function and key.
+  private static let searchLength: UInt64 = 20_000
+  /// The final reads of some workloads need a few operations to reach their full number.
+  private static let fewestOperations: UInt64 = 8
+
+  private let scenario: Scenario
+  private let plan: Scenario.WorkloadPlan
+  private let generator: Generator
+  private let choices: Choices
+  private let hosts: [MachineHost]
+  private var routes: [Route]
+  private var queue: ProbeQueue
+  private var stage = Stage.new
+  private var reads: [Operation] = []
+  private var nextRead = RequestID.firstFinal
+  /// The time that replicas have to converge; nil before the first round of final reads has ended.
+  private var convergence: Patience?
+
+  init(
+    _ scenario: Scenario, _ plan: Scenario.WorkloadPlan, _ generator: Generator, seed: UInt64, hosts: [MachineHost],
+    routes: [Route]
+  ) {
+    self.scenario = scenario
+    self.plan = plan
+    self.generator = generator
+    self.hosts = hosts
+    self.routes = routes
+    choices = Choices(seed: seed)
+    queue = ProbeQueue(hosts, timeout: plan.timeout)
+  }
+
+  private var workload: any Workload { generator.workload }
+  private var ledger: ServiceLedger { hosts[0].ledger }
+
+  // MARK: Settling
+
+  func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
+    if case .new = stage {
+      routes.removeAll { $0.server.map { !context.nodes.contains($0) } ?? false }
+      reads = plan.hasFinalReads ? workload.finalReads(after: max(Self.fewestOperations, ledger.nextNumber)) : []
+      for index in reads.indices { generator.adapt?(&reads[index], 0, choices) }
+      // A test is expensive, and fails if the nodes are not back. It runs in the verify phase, and only if none has passed.
+      if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
+      stage = .probingServers
+    }
+    return queue.advance(&simulation, context.patience)
+  }
+
+  private func serverProbe(on route: Route) -> ProbeQueue.Entry {
+    let subject = route.server.map { ServiceLedger.Subject.server(hosts[$0].name) } ?? .cluster
+    return ProbeQueue.Entry(subject: subject, routes: [route]) { [unowned self] attempt in
+      guard workload.hasPlainReads, !reads.isEmpty else { return generate { $0.function == workload.probedFunctions[0] } }
+      // Another key for each attempt, so that a dead key does not look like a dead server.
+      return (ledger.nextNumber, reads[attempt % reads.count])
+    }
+  }
+
+  /// The next unused operation of the workload that matches. Its values are as unique as those of all others.
+  private func generate(where matches: (Operation) -> Bool) -> (number: UInt64, operation: Operation)? {
+    for number in ledger.nextNumber..<(ledger.nextNumber + Self.searchLength) {
+      let operation = generator.request(number: number, choices: choices)
+      if matches(operation) { return (number, operation) }
+    }
+    return nil
+  }
+
+  // MARK: Verifying
+
+  func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
+    let now = simulation.now
+    while queue.advance(&simulation, context.patience) {
+      switch stage {
+      case .new: preconditionFailure("the system settles before it is verified")
+      case .probingServers: stage = .waitingToRead(until: now + replicationPause)
+      case .waitingToRead(let time):
+        guard now >= time else { return false }
+        ledger.report.lastRound = nextRead
+        queue.append(finalReads)
+        stage = .reading
+      case .reading:
+        let patience = convergence ?? context.patience.restarted(at: now)
+        convergence = patience
+        if !patience.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
+          stage = .waitingToRead(until: patience.nextAttempt(after: now))
+        } else {
+          queue.append(ledger.unproven(since: context.healedAt).compactMap { probe(for: $0, since: context.healedAt) })
+          stage = .probingWrites
+        }
+      case .probingWrites: return true
+      }
+    }
+    return false
+  }
+
+  /// Some checkers expect the first final reads to be complete, although earlier reads may be stale.
+  private var replicationPause: Nanoseconds {
+    let isReplicated = scenario.cluster.nodes.count > 1
+    return isReplicated && !reads.isEmpty && !(workload is Register) ? max(.seconds(1), scenario.duration / 10) : .zero
+  }
+
+  private var comparesReplicas: Bool { scenario.expectations.contains(.equalReplicas) }
+
+  private var finalReads: [ProbeQueue.Entry] {
+    // The first server is read again at the end, which shows whether a late write has come between the reads.
+    (routes + routes.prefix(comparesReplicas ? 1 : 0)).flatMap { route in
+      reads.map { read in
+        let subject = read.key.map { ServiceLedger.Subject.key($0, .init(read)) } ?? .kind(.init(read))
+        return ProbeQueue.Entry(subject: subject, routes: [route], isFinalRead: true) { [unowned self] _ in
+          nextRead += 1
+          return (nextRead - 1, read)
+        }
+      }
+    }
+  }
+
+  private func hasConverged(_ simulation: MachineSimulation) -> Bool {
+    guard !reads.isEmpty, comparesReplicas || !(workload is Register) else { return true }
+    let events = simulation.history()
+    if comparesReplicas, routes.count > 1 {
+      guard case .held = workload.compareReplicas(in: events, from: ledger.report.lastRound) else { return false }
+    }
+    let history = try? History(events, processes: hosts.map(\.name), workload.vocabulary)
+    return history.flatMap { workload.missingData(in: $0) } == nil
+  }
+
+  private func probe(for subject: ServiceLedger.Subject, since heal: Instant) -> ProbeQueue.Entry? {
+    let matches: (Operation) -> Bool
+    switch subject {
+    case .cluster, .server: return nil
+    case .kind(let kind): matches = { ServiceLedger.Kind($0) == kind }
+    case .key(let key, let kind): matches = { $0.key == key && ServiceLedger.Kind($0) == kind }
+    }
+    // Any server will do, because a replica may reject writes. The one that last accepted them is asked first.
+    let last = ledger[subject].success.flatMap { $0.outcome?.server ?? $0.operation.server }
+    var live = routes.filter { !queue.isDead($0) }
+    if let best = live.firstIndex(where: { $0.server.map { hosts[$0].name } == last }) { live.swapAt(0, best) }
+    return ProbeQueue.Entry(subject: subject, routes: live) { [unowned self] _ in
+      ledger[subject].isServing(since: heal) ? nil : generate(where: matches)
+    }
+  }
+}

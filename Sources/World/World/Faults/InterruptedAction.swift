@@ -1,0 +1,66 @@
+import FaultlineNode
+import FaultlinePrimitives
+
+/// An action that failed after it had begun to change the cluster, such as one that removed a member and did not add it again.
+package struct InterruptedAction: Sendable {
+  /// The action as it was when it failed.
+  let fault: ActiveFault
+  let progress: ActionProgress
+  /// Whether it has several steps, and the remaining ones do more than restart a server. A stopped server starts by itself when the
+  /// action ends.
+  let isResumable: Bool
+  /// `“steps on n1” failed on n2: it is down`
+  package let sentence: String
+
+  /// The hosts for which it has completed some steps, but not all.
+  package var halfChangedHosts: [NodeID] { isResumable && progress.step > 0 ? progress.turns[0] : [] }
+}
+
+extension Simulation {
+  package var interruptedActions: [InterruptedAction] { faults.interrupted }
+  package var canResumeActions: Bool { faults.interrupted.contains(where: \.isResumable) }
+
+  /// Remembers a failed action, unless it cannot have left the cluster half changed.
+  mutating func noteInterruption(of fault: ActiveFault, failure: String) {
+    guard var progress = fault.progress, let action = fault.action.fault as? any Action else { return }
+    // A resumed action that still waits for its servers to stop has not begun its step.
+    if progress.awaitsStop { progress.step += 1 }
+    guard progress.step > 0 || progress.hasGivenOrder else { return }
+    let hasWorkLeft = action.steps[progress.step...].contains { step in
+      switch step.kind {
+      case .order, .retire: true
+      case .start: action.retires || !absent.isEmpty
+      case .stop, .wait: false
+      }
+    }
+    guard hasWorkLeft else { return }
+    let sentence = "“\(faults.records[fault.index].name)” failed \(failure)"
+    faults.interrupted.append(
+      InterruptedAction(fault: fault, progress: progress, isResumable: action.steps.count > 1, sentence: sentence))
+  }
+
+  /// Continues the oldest interrupted action at its failed step. Hosts whose turn had not come are left alone.
+  ///
+  /// - Parameter limit: the time after which the action fails again.
+  package mutating func resumeAction(within limit: Nanoseconds) {
+    guard let position = faults.interrupted.firstIndex(where: \.isResumable) else { return }
+    let interrupted = faults.interrupted.remove(at: position)
+    var progress = ActionProgress(turns: [interrupted.progress.turns[0]])
+    progress.step = interrupted.progress.step - 1
+    progress.hasGivenOrder = true
+    progress.awaitsStop = true
+    var fault = interrupted.fault
+    fault.number = faults.takeNumber()
+    fault.progress = progress
+    // A failure that no other fault explains is a mistake in the scenario, and stays in the report.
+    let occurrence = faults.records[fault.index].occurrences[fault.occurrence]
+    if !occurrence.isAlone(among: faults.records.flatMap(\.occurrences)) {
+      faults.records[fault.index].occurrences[fault.occurrence].failure = nil
+    }
+    faults.active.append(fault)
+    write("(the interrupted action “\(fault.action.kind)” resumes)", isHighlighted: true, by: progress.turns[0][0].index)
+    update(fault)
+    queue.push(.faultPhaseEnds(fault.number), at: now)
+    queue.push(.faultEnds(fault.number), at: now + limit)
+  }
+}

@@ -1,0 +1,38 @@
+"""A client on top of `faultline_client`, which builds the workloads from reads and conditional writes."""
+
+import json
+import socket
+
+from faultline_client import Conflict, Failed, OptimisticClient, serve
+
+# These need more than a key-value store.
+ON_SERVER = "echo", "broadcast", "total-queue", "lock", "fenced-lock", "watch"
+
+
+class LibraryClient(OptimisticClient):
+    def connect(self):
+        self.stream = socket.create_connection((self.server, 80)).makefile("rw")
+
+    def call(self, **request):
+        print(json.dumps(request | {"client": socket.gethostname()}), file=self.stream, flush=True)
+        outcome = json.loads(self.stream.readline())
+        if outcome["type"] == "ok":
+            return outcome["value"]
+        kind = Conflict if outcome["error"].startswith("conflict") else Failed if outcome["type"] == "fail" else OSError
+        raise kind(outcome["error"])
+
+    def read(self, key):
+        text = self.call(workload="strings", f="get", key=key)
+        return text, text
+
+    def write(self, key, text):
+        self.write_if({}, {key: text})
+
+    def write_if(self, versions, texts):
+        return self.call(workload="strings", f="write_if", value=[versions, texts])
+
+    def perform(self, **operation):
+        return self.call(**operation) if operation["workload"] in ON_SERVER else super().perform(**operation)
+
+
+serve(LibraryClient)

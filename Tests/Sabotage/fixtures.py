@@ -1,0 +1,115 @@
+"""The scenario or Compose file of each cell of the sabotage matrix, and the image that it runs."""
+
+import pathlib
+import re
+import shutil
+import subprocess
+
+from ruamel.yaml import YAML
+
+HERE = pathlib.Path(__file__).absolute().parent
+ROOT = HERE.parents[1]
+PYTHON = "/usr/bin/python3"
+# The clients of app/server.py. Of the built-in clients, it speaks the protocol of `http`.
+OWN_CLIENTS = ["lines", "maelstrom", "commands", "reporting", "http", "library"]
+ALIASES = ["commands", "txn-list-append", "txn-rw-register"]
+RESTARTING_MODES = ["crash-loop", "crashes-on-request"]
+# What a real server does instead of starting again.
+INSTEAD_OF_RESTART = {"none": ":", "hangs-at-start": "exec sleep 1000000", "exits": "exit 1", "exits-with-0": "exit 0", "crash-loop": "exit 1"}
+
+
+def fits(client, workload):
+    return (client == "reporting") == (workload == "own") and (workload != "test" or client == "commands")
+
+
+def formats(client):
+    return ["scenario", "compose"] if client in OWN_CLIENTS and client != "maelstrom" else ["scenario"]
+
+
+def install(directory):
+    """Makes the image `root`, with the programs in /app, and with the parts of the host's Python and Bash that they need."""
+    app = directory / "root/app"
+    shutil.copytree(HERE / "app", app)
+    shutil.copy(ROOT / "Sources/Programs/Machine/Clients/faultline_client.py", app)
+    directory.chmod(0o755)
+    listing = (
+        "import encodings.ascii, encodings.utf_8, socket, sys, maelstrom, store;"
+        "print(*[getattr(module, name, '') for module in sys.modules.values() for name in ('__file__', '__cached__')])"
+    )
+    modules = subprocess.check_output([PYTHON, "-S", "-c", listing], cwd=app, text=True, env={}).split()
+    files = [PYTHON, "/bin/bash", "/bin/sh", "/bin/sleep"] + [path for path in modules if path.startswith("/usr/")]
+    libraries = subprocess.run(["ldd", *files], capture_output=True, text=True).stdout
+    for path in set(files + re.findall(r"(/\S+) \(0x", libraries)):
+        copy = directory / "root" / path[1:]
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        if pathlib.Path(path).exists():
+            shutil.copy2(path, copy)
+    (directory / "root/data").mkdir()
+
+
+def client_settings(cell, app):
+    shell = ["bash", f"{app}/client.sh"]
+
+    def once(function, *arguments, **patterns):
+        return {"command": shell + ["once", cell.workload, function, "${server}", *arguments], "fail": '"fail"'} | patterns
+
+    return {
+        "lines": {"command": shell + ["lines"]},
+        "reporting": {"command": shell + ["reporting", "${number}"]},
+        "library": {"command": ["python3", "-SB", f"{app}/library_client.py"]},
+        "http": {"ready": "http"},
+        "commands": {
+            "get": once("get", "${key}"),
+            "put": once("put", "${key}", "${value}"),
+            "cas": once("cas", "${key}", "${value}", "${expected}", mismatch="false"),
+            "generate": once("generate"),
+            "test": {"command": shell + ["tests"]},
+        },
+    }[cell.client]
+
+
+def real_cluster(cell):
+    """The cluster from the scenario of a built-in client, whose nodes misbehave when they restart."""
+    name = "mariadb" if cell.client == "mysql" else cell.client
+    cluster = YAML(typ="safe").load((ROOT / f"scenarios/servers/workloads/{name}.yaml").read_text())["cluster"]
+    server = cluster["server"]
+    server["client"]["ready"] = cell.client
+    server["command"] = f"[ ! -e started ] || {INSTEAD_OF_RESTART[cell.mode]}; touch started; sync started .; {server['command']}"
+    server["on_exit"] = "restart" if cell.mode in RESTARTING_MODES else "violation"
+    # The hunts are too short for an election.
+    server.pop("leader", None)
+    return cluster
+
+
+def scenario(cell):
+    workload = {"type": cell.workload, "clients": 2}
+    if cell.workload != "own":
+        workload["think"] = "100ms"
+    if cell.workload in ("register", "lin-kv", "kafka"):
+        workload["keys"] = 3
+    settings = {"duration": "2s", "workload": workload}
+    if cell.command in ("run", "sweep"):
+        settings["faults"] = [{"at": "1s", "for": "100ms", "crash": "all"}]
+    environment = {"SABOTAGE": cell.mode}
+    restarts = cell.mode in RESTARTING_MODES
+    if cell.format == "compose":
+        service = {
+            "image": "./root", "command": ["python3", "-SB", "/app/server.py"], "working_dir": "/data", "environment": environment,
+            "restart": "always" if restarts else "no",
+        }
+        settings["client"] = client_settings(cell, "/app") | ({} if cell.client == "http" else {"image": "./root"})
+        return {"name": "sabotage", "services": {"n1": service, "n2": service}, "x-faultline": settings}
+    if cell.client == "maelstrom":
+        command = [PYTHON, "-SB", "root/app/server.py", "maelstrom", cell.workload]
+        cluster = {"nodes": 1, "program": {"command": command, "environment": environment}}
+    elif cell.client in OWN_CLIENTS:
+        server = {
+            "command": ["python3", "-SB", "/scenario/root/app/server.py"], "environment": environment, "ready": {"port": 80},
+            "on_exit": "restart" if restarts else "violation", "client": client_settings(cell, "/scenario/root/app"),
+        }
+        cluster = {"nodes": 2, "program": "server", "server": server}
+    else:
+        cluster = real_cluster(cell)
+        # The default hunt finds real bugs in these servers' handling of a power loss.
+        settings["hunt"] = {"without": ["power"]}
+    return {"faultline": 1, "name": "sabotage", "cluster": cluster} | settings

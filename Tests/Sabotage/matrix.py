@@ -1,0 +1,139 @@
+#!/usr/bin/env python3
+"""Crosses gross failure modes of a server with every workload, client, file format and command, all with default expectations.
+
+No sabotaged cell may exit with 0, and the correct server (the mode `none`) has to pass every cell. The workloads and the built-in
+clients come from `faultline schema`, and `faultline validate` decides which of them go together, so new ones join by themselves.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import itertools
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+
+import fixtures
+
+Cell = collections.namedtuple("Cell", "mode workload client format command")
+
+PROCESS_MODES = ["none", "hangs-at-start", "exits", "exits-with-0", "crash-loop"]
+MODES = PROCESS_MODES + [
+    "hangs-later", "never-responds", "closes-connections", "crashes-on-request", "garbage", "loses-everything", "drops-writes",
+    "only-errors", "rejects-writes", "one-node-dead", "one-key-dead",
+]
+# The cheapest comes first, here and among the clients and formats, and the pairwise sample prefers it.
+COMMANDS = {
+    "run": ["--artifacts", "none"],
+    "sweep": ["--seeds", "1..2", "--no-report", "--jobs", "1"],
+    "hunt": ["--runs", "5", "--fail-fast", "--shrink", "1ms", "--jobs", "1"],
+    "crashes": ["--from", "500ms", "--until", "800ms", "--down", "100ms", "--states", "0", "--shrink", "1ms", "--jobs", "1"],
+}
+BAD_INPUT = 65
+TIME_LIMIT_SECONDS = 1800
+
+
+def is_applicable(cell):
+    """Whether the failure mode exists in this cell, and breaks a promise of its workload."""
+    mode, workload, client, _, command = cell
+    if client not in fixtures.OWN_CLIENTS:
+        # These clients need their real servers, which can only be sabotaged from outside.
+        return mode in PROCESS_MODES
+    if client == "maelstrom" and mode in ("closes-connections", "one-node-dead"):
+        return False  # There is one node, and no connection.
+    if workload == "echo" and (command == "crashes" or mode in ("loses-everything", "drops-writes", "rejects-writes")):
+        return False  # Nothing is written.
+    if workload == "lock" and mode in ("garbage", "loses-everything"):
+        return False  # A token can be anything, and a free lock has nothing to lose.
+    if mode == "one-node-dead" and command == "crashes":
+        return False  # The gateway writes nothing, and so has no crash point.
+    return mode != "one-key-dead" or workload in ("register", "lin-kv", "own")
+
+
+def pairwise(cells):
+    """A greedy sample that has every pair of values which any cell has."""
+    pairs = {cell: set(itertools.combinations(enumerate(cell), 2)) for cell in cells}
+    uncovered = set().union(*pairs.values())
+    for wanted in range(len(pairs[cells[0]]), 0, -1):
+        for cell in cells:
+            if len(pairs[cell] & uncovered) >= wanted:
+                uncovered -= pairs[cell]
+                yield cell
+
+
+class Matrix:
+    def __init__(self, program, directory):
+        self.program, self.directory = program, directory
+        schema = json.loads(subprocess.check_output([program, "schema"]))["properties"]
+        self.workloads = [name for name in schema["workload"]["properties"]["type"]["enum"] if name not in fixtures.ALIASES]
+        built_in = schema["cluster"]["properties"]["server"]["properties"]["client"]["properties"]["ready"]["enum"]
+        self.clients = list(dict.fromkeys(fixtures.OWN_CLIENTS + built_in))
+        fixtures.install(directory)
+
+    def faultline(self, command, cell, *options):
+        path = self.directory / ("_".join(cell) + ".yaml")
+        path.write_text(json.dumps(fixtures.scenario(cell)))
+        environment = os.environ | {"FAULTLINE_CACHE": str(self.directory / "cache")}
+        return subprocess.run(
+            [self.program, command, path, *options], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
+            env=environment, timeout=TIME_LIMIT_SECONDS,
+        )
+
+    def cells(self, selection):
+        def chosen(dimension, values):
+            return [value for value in values if value in (selection[dimension] or values)]
+
+        supported = [
+            (client, workload)
+            for client, workload in itertools.product(chosen("client", self.clients), chosen("workload", self.workloads))
+            if fixtures.fits(client, workload)
+            and self.faultline("validate", Cell("none", workload, client, "scenario", "run")).returncode != BAD_INPUT
+        ]
+        unused = set(chosen("client", self.clients) + chosen("workload", self.workloads)).difference(*supported)
+        if unused and not selection["workload"] and "lines" in chosen("client", self.clients):
+            sys.exit(f"no valid scenario has {', '.join(sorted(unused))}")
+        for command, (client, workload), mode in itertools.product(chosen("command", COMMANDS), supported, chosen("mode", MODES)):
+            for file_format in chosen("format", fixtures.formats(client)):
+                if is_applicable(cell := Cell(mode, workload, client, file_format, command)):
+                    yield cell
+
+    def run(self, cell):
+        start = time.monotonic()
+        with tempfile.TemporaryDirectory() as out:
+            done = self.faultline(cell.command, cell, *COMMANDS[cell.command], "--out", out)
+        return done, time.monotonic() - start
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", type=os.path.abspath, help="the faultline executable")
+    parser.add_argument("--pairwise", action="store_true", help="run a sample with every pair of values, instead of all cells")
+    parser.add_argument("--list", action="store_true", help="print the cells, and run nothing")
+    parser.add_argument("--keep", type=pathlib.Path, help="write the scenarios into this new directory, and keep them")
+    for dimension in Cell._fields:
+        parser.add_argument(f"--{dimension}", nargs="+", help="only these values")
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory() as temporary, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        matrix = Matrix(options.program, (options.keep or pathlib.Path(temporary)).absolute())
+        cells = list(matrix.cells(vars(options)))
+        if not cells:
+            sys.exit("no cell matches")
+        if options.pairwise:
+            cells = list(pairwise(cells))
+        if options.list:
+            return print(*map(" ".join, cells), sep="\n")
+        wrong = 0
+        for number, (cell, (done, seconds)) in enumerate(zip(cells, pool.map(matrix.run, cells)), 1):
+            is_right = done.returncode in ((0,) if cell.mode == "none" else (1, 2))
+            wrong += not is_right
+            print(f"{number}/{len(cells)}", *cell, f"exit {done.returncode}, {seconds:.1f} s", "" if is_right else "WRONG\n" + done.stdout, flush=True)
+    print(f"sabotage: {len(cells) - wrong} passed, {wrong} failed")
+    sys.exit(wrong > 0)
+
+
+if __name__ == "__main__":
+    main()

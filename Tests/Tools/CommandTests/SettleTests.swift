@@ -1,0 +1,167 @@
+import Foundation
+import Testing
+
+/// Tests/Sabotage crosses gross failures with all workloads and commands. These tests are about the finer rules and the messages.
+@Suite(
+  "Settling and verification",
+  .enabled(if: ServerRun.isPossible && FileManager.default.isExecutableFile(atPath: "/usr/bin/redis-server")))
+struct SettleTests {
+  private static let redis = "exec redis-server --protected-mode no --appendonly yes --appendfsync always --hz 1"
+  private static let commands = """
+    {get: {command: 'redis-cli -e -h ${server} get ${key}'}, put: {command: 'redis-cli -e -h ${server} set ${key} ${value}'}}
+    """
+  private static let workload = "workload: {type: register, keys: 2, think: 400ms}"
+  private static let crash = "faults: [{at: 2s, for: 1s, crash: n1}]"
+
+  /// - Parameter onRestart: a shell command that runs before each start of Redis but the first.
+  private static func cluster(onRestart: String = ":", client: String = commands) -> String {
+    """
+    nodes: 1, server: {ready: {port: 6379}, client: \(client),
+    command: 'if [ -e started ]; then \(onRestart); fi; touch started; sync; \(redis)'}
+    """
+  }
+
+  private func expect(
+    _ answer: Tool.Answer, exits status: Int32, saying words: String..., at place: SourceLocation = #_sourceLocation
+  ) {
+    #expect(answer.status == status, "\(answer.text)", sourceLocation: place)
+    for phrase in words { #expect(answer.text.contains(phrase), sourceLocation: place) }
+  }
+
+  @Test("A run waits minutes for a slow recovery, unless the scenario sets a lower limit")
+  func slowRecovery() throws {
+    let place = try Workspace(Self.cluster(onRestart: "sleep 200"), Self.workload, Self.crash)
+    expect(try place.run("expect=[linearizable]"), exits: 0, saying: "settled in 3 min", "2 final reads")
+    #expect(try place.file("summary.json").contains("“crash” at 2"))
+    expect(try place.run("settle.within=1m"), exits: 1, saying: "missed service-recovers")
+  }
+
+  @Test("A server that never comes back is a violation, which quotes its new errors and says where it waits")
+  func deadServer() throws {
+    let cluster = Self.cluster(onRestart: "echo error, stale lock; exec sleep 9999")
+    let place = try Workspace(cluster.replacing("'if", with: "'echo error, harmless; if"), Self.workload, Self.crash)
+    let answer = try place.run()
+    expect(answer, exits: 1, saying: "n1 wrote “error, stale lock”", "sleep waits in clock_nanosleep")
+    #expect(!answer.text.contains("harmless"))
+    expect(try place.run("settle.skip=[service-recovers]"), exits: 0)
+  }
+
+  @Test("The example of the documentation fails as it says")
+  func example() throws {
+    let page = try String(contentsOfFile: "\(Tool.root)/docs/verdicts.md", encoding: .utf8)
+    let scenario = try #require(page.firstMatch(of: /(?s)```yaml\n(.*?)```/)).1
+    let place = try Workspace("", files: ["stuck.yaml": String(scenario)])
+    expect(try place.faultline("run", "stuck.yaml", "--artifacts", "none"), exits: 1, saying: "service-recovers")
+  }
+
+  @Test("Automatic restarts are reported and can be forbidden, and a slow crash loop is a violation")
+  func restarts() throws {
+    let place = try Workspace(
+      "nodes: 1, server: {on_exit: restart, command: 'test -e once && exec sleep 9999; touch once; echo fatal; exit 1'}")
+    expect(try place.run(), exits: 0, saying: "n1 was restarted 1 time", "“fatal”")
+    expect(try place.run("expect=[{measure: automatic_restarts, at_most: 0}]"), exits: 1)
+    let loop = "cluster.server.command=sleep 8; exit 1"
+    expect(try place.run(loop), exits: 1, saying: "missed no-crash-loop")
+    expect(try place.run(loop, "settle.skip=no-crash-loop"), exits: 0)
+  }
+
+  @Test(
+    "A worker that quits because of a fault is a violation, and a job that ends by itself is not",
+    arguments: [("while redis-cli -e -h db blpop jobs 5; do :; done", Int32(1)), ("sleep 2.5", 0)])
+  func worker(command: String, status: Int32) throws {
+    let place = try Workspace(
+      """
+      roles: {db: {server: {command: \(Self.redis), ready: {port: 6379}}},
+      worker: {server: {after: db, on_exit: finish, command: '\(command)'}}}
+      """, "faults: [{at: 2s, for: 1s, crash: db}]")
+    expect(try place.run(), exits: status)
+  }
+
+  @Test("A test that hangs on a half-open connection is a violation that names the connection")
+  func hungTest() throws {
+    let place = try Workspace(
+      Self.cluster(client: "{test: {command: redis-cli -h n1 blpop nothing 2}}"),
+      "workload: {type: test, think: 100ms, timeout: 12s}", "faults: [{at: 7s, for: 1s, power: n1}]")
+    expect(try place.run(), exits: 1, saying: "test-ends", "c1 has a connection to n1:6379 that the peer no longer has")
+  }
+
+  @Test(
+    "`eventually` retries its command after the heal",
+    arguments: [
+      ("redis-cli -e ping", "1m", Int32(0)), ("redis-cli -e ping", "5s", 1), ("sleep 99", "5s", 1),
+      ("no-such-program", "5s", 2),
+    ])
+  func eventually(command: String, within: String, status: Int32) throws {
+    let place = try Workspace(Self.cluster(onRestart: "sleep 30"), Self.crash)
+    expect(try place.run("expect={eventually: {command: \(command), within: \(within)}}"), exits: status)
+  }
+
+  @Test("A hunt checks `eventually`, and names the expectations that it does not check")
+  func hunt() throws {
+    let place = try Workspace(Self.cluster(onRestart: "touch broken"))
+    let expectations = "expect=[{eventually: {command: test ! -e broken, within: 1s}}, {measure: messages_sent, at_most: 9}]"
+    let answer = try place.faultline("hunt", "run.yaml", "--runs", "3", "--shrink", "1ms", "--set", expectations)
+    expect(answer, exits: 1, saying: "missed eventually", "Not checked", "`messages_sent`")
+  }
+
+  @Test("A hunt without any failover is inconclusive, unless the scenario opts out")
+  func failover() throws {
+    let place = try Workspace("nodes: 2, server: {command: 'echo ${name} runs; exec sleep 999', leader: {from: n1 runs}}")
+    expect(try place.faultline("hunt", "run.yaml", "--runs", "3"), exits: 2, saying: "no failover was tested")
+    expect(try place.faultline("hunt", "run.yaml", "--runs", "3", "--set", "settle.skip=failover"), exits: 0)
+  }
+
+  @Test(
+    "An interrupted action is finished after the heal, and one that cannot be finished is not the server's bug",
+    arguments: [("redis-cli acl setuser default +get", Int32(0)), ("exit 1", 2)])
+  func interruptedAction(lastStep: String, status: Int32) throws {
+    let steps = "[{run: {command: redis-cli acl setuser default -get}}, {wait: 1s}, {run: {command: \(lastStep)}}]"
+    let place = try Workspace(
+      Self.cluster(), Self.workload,
+      "faults: [{at: 3s, for: 2s, steps: {nodes: n1, do: \(steps)}}, {at: 3500ms, for: 3s, pause: n1}]")
+    expect(try place.run(), exits: status)
+    #expect(try !place.log("resumes").isEmpty)
+  }
+
+  @Test("Queues and write-only workloads can show `recovers`", arguments: ["queue", "register, mix: {put: 100%}"])
+  func recovers(workload: String) throws {
+    let place = try Workspace(Self.cluster(client: "{ready: redis}"), "workload: {type: \(workload), think: 100ms}", Self.crash)
+    expect(try place.run("expect=[safety, recovers: {within: 2s}]"), exits: 0)
+  }
+
+  @Test("The final drain uses a new connection, and so shows a lost queue")
+  func drain() throws {
+    let place = try Workspace(
+      Self.cluster(onRestart: "rm -r appendonlydir", client: "{ready: redis}"),
+      "workload: {type: queue, think: 20ms, stop: 1s}", "faults: [{at: 2s, for: 1s, power: n1}]")
+    expect(try place.run(), exits: 1, saying: "no-element-is-lost")
+  }
+
+  @Test("A value that cannot be parsed is a violation, also with a PYTHONPATH of the user's")
+  func garbage() throws {
+    let place = try Workspace(
+      Self.cluster(client: "{ready: redis}"), "workload: {type: register, keys: 1, think: 100ms, stop: 1s}",
+      "faults: [{at: 2s, run: {nodes: n1, command: redis-cli set k0 39xx}}]")
+    expect(try place.run("cluster.server.environment.PYTHONPATH=/scenario"), exits: 1, saying: "found '39xx'")
+  }
+
+  @Test("A restart is followed by a read of old data, however often clients write")
+  func witness() throws {
+    let place = try Workspace(
+      Self.cluster(onRestart: "rm -r appendonlydir"),
+      "workload: {type: register, keys: 1, think: 400ms, mix: {get: 1%, put: 99%}}", Self.crash)
+    expect(try place.run("expect=[linearizable]"), exits: 1, saying: "got nothing")
+  }
+
+  @Test("Lost data is named only if the run passes without the loss, and only the file that matters", arguments: [true, false])
+  func blame(isCause: Bool) throws {
+    let check = isCause ? "test -s c" : "false"
+    let command =
+      "if [ -e a ]; then \(check) || exit 1; else touch a b c d e; sync; for f in a b c d e; do echo x >$f; done; fi; sleep 999"
+    let place = try Workspace(
+      "nodes: 1, server: {command: '\(command)'}", "faults: [{at: 1s, for: 1s, power: n1, keeps: nothing}]")
+    let answer = try place.run()
+    expect(answer, exits: 1)
+    #expect(answer.text.matches(of: /n1: (\w) has 0 of/).map(\.1) == (isCause ? ["c"] : []), "\(answer.text)")
+  }
+}
