@@ -47,7 +47,7 @@ package struct Secrets: Hashable, Sendable {
       let chunks = chunkEnds.map { String(characters[..<$0].suffix(Self.chunkLength)) }
       for form in [text, inJSON] + chunks where !masks.contains(form) { masks.append(form) }
     }
-    masks.sort { $0.utf8.count > $1.utf8.count }
+    masks.sort { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
   }
 
   /// Replaces the references in a string of a scenario. Nothing in a value becomes a placeholder.

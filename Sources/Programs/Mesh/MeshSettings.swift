@@ -223,3 +223,7 @@ extension Scenario.Cluster {
   /// The settings of `mesh`; nil if another program runs.
   package var mesh: MeshSettings? { program.settings as? MeshSettings }
 }
+
+extension MeshSettings: PolicySettings {
+  package var policyCommand: PolicyCommand? { healing?.command }
+}

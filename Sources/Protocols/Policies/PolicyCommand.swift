@@ -28,6 +28,11 @@ package struct PolicyCommand: Hashable, Sendable {
   }
 }
 
+/// The settings of a program that can have an external policy.
+package protocol PolicySettings {
+  var policyCommand: PolicyCommand? { get }
+}
+
 extension Format<[Policy.Phase]> {
   fileprivate static let phases = Format(
     read: { field throws(ScenarioError) in

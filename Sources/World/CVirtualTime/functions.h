@@ -377,7 +377,14 @@ void cancel_syncs(vt_machine *, const void *owner);
 // aio.c
 void remove_aio_contexts(vt_machine *, const process *);
 
+// accesses.c
+bool accesses_files(long call);
+/// Tells the machine's tracker about the paths of the call that the thread begins.
+void report_accesses(const thread *);
+
 // names.c
+/// If the path begins with a link in `/proc` to an open directory, sets `folder` and returns the length of that part; otherwise 0.
+int descriptor_prefix(const char *name, int *folder);
 /// Finds a file as the thread would, from its descriptor `folder` or from AT_FDCWD. Returns a descriptor of the host with
 /// O_PATH, or a negative `errno`.
 int find_file(const thread *, int folder, const char *name, bool follows_links, struct stat *);

@@ -438,6 +438,7 @@ struct vt_machine {
   size_t most_threads, most_memory;
   vt_state state;
   vt_observer observer;
+  vt_tracker tracker;
   vt_interest interest;
   /// Whether the observer has halted the machine, and at which thread. The thread stays until the next turn.
   bool is_halted;

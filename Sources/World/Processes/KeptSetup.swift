@@ -14,6 +14,8 @@ package struct KeptSetup: Sendable {
     fileprivate let ip: UInt32
     fileprivate let limits: MachineLimits
     fileprivate let midnight: Int64
+    /// Each scenario of a sweep runs the command itself, so that the files that it reads count as inputs of each.
+    private let scope = FileAccessLog.scope
 
     /// - Parameter wall: only its date counts, because the time at which a node starts depends on the seed.
     package init(

@@ -101,7 +101,7 @@ package struct MachineImage: Hashable, Sendable {
   package func realPath(of shown: String) -> String? {
     // With `..`, a path could leave its mount.
     let path = absolutePath(shown, in: "/")
-    if let container, !mounts.contains(where: { path.isWithin($0.shown) }) { return container.realPath(of: shown) }
+    if let container, !isMounted(path) { return container.realPath(of: shown) }
     guard let mount = mounts.first(where: { path.isWithin($0.shown) }) else {
       return hostView.shows(path) ? path : nil
     }
@@ -117,6 +117,8 @@ package struct MachineImage: Hashable, Sendable {
     guard let image = container?.image, real?.isWithin(image.files.root) == true else { return real }
     return image.record
   }
+
+  func isMounted(_ shown: String) -> Bool { mounts.contains { shown.isWithin($0.shown) } }
 
   /// The paths of all entries, relative to the root. They belong to the machine, and no fault of its disk changes them.
   package var paths: Set<String> { Set(entries.map(\.path)) }

@@ -23,6 +23,7 @@ package final class VirtualMachine: HostedMachine {
   /// nil if the machine is not isolated, and its programs use the real network.
   package let network: MachineNetwork?
   private let observer: MachineObserver
+  private let tracker: AccessTracker?
   private var assertions = LineBuffer()
 
   /// A machine that shares its files and its network with the real one.
@@ -34,7 +35,10 @@ package final class VirtualMachine: HostedMachine {
   ) throws {
     network = nil
     self.observer = observer
-    machine = try Self.create(vt_settings(), folder: folder, limits, observer, logsCalls: logsCalls)
+    tracker = AccessTracker(nil, workingDirectory: folder)
+    var settings = vt_settings()
+    if let tracker { settings.tracker = tracker.callback }
+    machine = try Self.create(settings, folder: folder, limits, observer, logsCalls: logsCalls)
   }
 
   /// A machine with its own files, name, user and sockets.
@@ -44,6 +48,8 @@ package final class VirtualMachine: HostedMachine {
   ) throws {
     self.observer = observer
     self.network = network
+    let tracker = AccessTracker(image, workingDirectory: MachineImage.workingFolder)
+    self.tracker = tracker
     let texts = CStrings()
     defer { extendLifetime(texts) }
     let entries = image.entries.map {
@@ -56,12 +62,14 @@ package final class VirtualMachine: HostedMachine {
       }
       settings.context = Unmanaged.passUnretained(network).toOpaque()
       settings.name = UnsafePointer(texts.keep(image.name))
+      if let tracker { settings.tracker = tracker.callback }
       settings.ip = network.stack.ip
       settings.entries = entries.baseAddress
       settings.entry_count = entries.count
       settings.is_container = image.container != nil
       return try Self.create(settings, folder: MachineImage.workingFolder, limits, observer, logsCalls: logsCalls)
     }
+    tracker?.attach(root: root)
   }
 
   private static func create(
@@ -125,6 +133,7 @@ package final class VirtualMachine: HostedMachine {
     -> any HostedProcess
   {
     vt_observe(machine, observer.interest)
+    tracker?.track(command)
     return try VirtualProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)
   }
 

@@ -184,6 +184,18 @@ extension MaelstromSettings: ProcessSettings {
   }
 }
 
+extension MaelstromSettings: InputDeclaring {
+  package var declaredInputs: [DeclaredInputs] {
+    var inputs = DeclaredInputs()
+    inputs.variables = ["PATH", "HOME"]
+    if isRealTime {
+      inputs.untracedCommands = Set(programs.map(\.wholeCommand))
+      inputs.trees = Set(programs.flatMap(\.mounts))
+    }
+    return [inputs]
+  }
+}
+
 extension Scenario.Measure {
   static let messagesPerOperation = Scenario.Measure(
     "messages_per_operation", .count, needsOperations: true,

@@ -106,6 +106,7 @@ unsigned short make_filter(struct sock_filter *code, const vt_settings *settings
   code[length++] = RETURN(SECCOMP_RET_TRAP);
   code[length++] = LOAD(nr);
   for (unsigned number = 0; number < COUNT(calls) && !settings->logs_calls; number++) {
+    if (settings->tracker.report && accesses_files(number)) continue;
     unsigned short test = length++;
     bool passes = is_harmless(find_call(number), settings->network, settings->is_container);
     for (size_t place = 0; place < COUNT(conditions) && !passes; place++) {
@@ -137,6 +138,7 @@ bool begin_call(thread *self) {
     .arguments = {registers->rdi, registers->rsi, registers->rdx, registers->r10, registers->r8, registers->r9},
   };
   if (self->machine->logs_calls) log_call(self);
+  report_accesses(self);
   if (is_harmless(find_call(self->call.number), self->machine->network, self->machine->is_container)) return false;
   if (!meets_conditions(&self->call)) return false;
   vt_program *program = self->process->program;

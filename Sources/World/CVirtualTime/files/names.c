@@ -7,17 +7,22 @@
 #include <sys/time.h>
 #include <utime.h>
 
-int find_file(const thread *self, int folder, const char *name, bool follows_links, struct stat *status) {
-  char link[48], path[2 * PATH_MAX + 2];
+int descriptor_prefix(const char *name, int *folder) {
   int length = 0;
-  *path = 0;
   // Of the links in `/proc` that lead to open files, only one at the beginning is followed. Programs shorten long paths with it.
-  if (!strncmp(name, "/proc/self/fd/", 14)) sscanf(name, "/proc/self/fd/%9d%n", &folder, &length);
-  if (!strncmp(name, "/dev/fd/", 8)) sscanf(name, "/dev/fd/%9d%n", &folder, &length);
+  if (!strncmp(name, "/proc/self/fd/", 14)) sscanf(name, "/proc/self/fd/%9d%n", folder, &length);
+  if (!strncmp(name, "/dev/fd/", 8)) sscanf(name, "/dev/fd/%9d%n", folder, &length);
   if (!strncmp(name, "/proc/self/cwd/", 15)) {
-    folder = AT_FDCWD;
+    *folder = AT_FDCWD;
     length = 14;
   }
+  return length;
+}
+
+int find_file(const thread *self, int folder, const char *name, bool follows_links, struct stat *status) {
+  char link[48], path[2 * PATH_MAX + 2];
+  int length = descriptor_prefix(name, &folder);
+  *path = 0;
   if (length || *name != '/') {
     snprintf(link, sizeof link, folder == AT_FDCWD ? "/proc/%d/cwd" : "/proc/%d/fd/%d", self->tid, folder);
     if (stat(link, status)) return -errno;

@@ -243,6 +243,15 @@ typedef struct {
   const char *content;
 } vt_entry;
 
+/// `VT_ACCESS_READ` is any lookup of a path, whether or not it succeeds.
+typedef enum { VT_ACCESS_READ, VT_ACCESS_LIST, VT_ACCESS_EXECUTE, VT_ACCESS_WRITE } vt_access;
+
+typedef struct {
+  /// Called with an absolute path before a program uses it; may be a null pointer. This changes nothing for the programs.
+  void (*report)(void *context, vt_access access, const char *path);
+  void *context;
+} vt_tracker;
+
 typedef struct {
   /// The working folder, as programs see it.
   const char *folder;
@@ -254,6 +263,7 @@ typedef struct {
   /// Whether `VT_CALLS` gets a line for each system call. This changes nothing for the programs.
   bool logs_calls;
   vt_observer observer;
+  vt_tracker tracker;
   /// With a network, the machine is isolated: it has its own sockets, name, user, process numbers and file system (Linux
   /// namespaces). Without one, the following members are ignored.
   vt_network network;

@@ -235,6 +235,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
     .is_container = settings->is_container,
     .launch = mmap(NULL, sizeof(struct launch), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0),
   };
+  machine->tracker = settings->tracker;
   bool has_room =
     machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->folder, "%s/", settings->folder) > 0;
   if (!has_room) vt_fail("creating a machine");

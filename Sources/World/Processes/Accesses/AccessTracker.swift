@@ -1,0 +1,193 @@
+import CFaultlineVirtualTime
+import FaultlineSystem
+import Foundation
+
+/// Translates the paths that the programs of one machine use into paths of the host, and adds these to `FileAccessLog`.
+final class AccessTracker {
+  /// The limits of Linux.
+  private static let maximumSymlinks = 40
+  private static let maximumInterpreters = 5
+  /// Enough for a `#!` line, and for the program headers of an ELF file with the path that follows them.
+  private static let headerSize = 4_096
+  private static let kernelDirectories = ["/proc", "/sys"]
+
+  /// nil if the machine is not isolated.
+  private let image: MachineImage?
+  private let workingDirectory: String
+  private let layout: Int
+  /// The volumes from the host, innermost first.
+  private let volumes: [(target: String, source: String)]
+  private var root = ""
+  private var rootDevice: dev_t?
+  /// The real user of the programs, if it is not that of this process.
+  private var otherUser: uid_t?
+
+  /// Returns nil unless the log is enabled.
+  init?(_ image: MachineImage?, workingDirectory: String) {
+    guard FileAccessLog.scope != nil else { return nil }
+    var image = image
+    // These differ in each run.
+    image?.volumePaths = [:]
+    self.image = image
+    self.workingDirectory = image == nil ? resolvedPath(workingDirectory) ?? workingDirectory : workingDirectory
+    layout = image.hashValue
+    let real = (image?.container?.volumes ?? [:]).filter(\.value.isReal)
+    volumes = real.sorted { $0.key > $1.key }.map { ($0.key, $0.value.source) }
+    if let digest = image?.container?.image?.digest { FileAccessLog.add(.image(digest: digest)) }
+  }
+
+  var callback: vt_tracker {
+    vt_tracker(
+      report: { Unmanaged<AccessTracker>.fromOpaque($0!).takeUnretainedValue().track($1, String(cString: $2!)) },
+      context: Unmanaged.passUnretained(self).toOpaque())
+  }
+
+  /// - Parameter root: the path under which this process finds the files of the isolated machine.
+  func attach(root: String) {
+    self.root = root
+    let status = FileTree.status(of: root)
+    rootDevice = status?.st_dev
+    if let owner = status?.st_uid, owner != geteuid() { otherUser = owner }
+  }
+
+  /// Tracks what Faultline looks up to start a command.
+  func track(_ command: ProcessCommand) {
+    let program = command.words[0]
+    // A new file earlier in PATH would shadow the program.
+    let name = program.pathParts.last ?? ""
+    let candidates = (command.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
+    if candidates.contains(program) || program == name {
+      for path in candidates.prefix(while: { $0 != program }) { track(VT_ACCESS_READ, path) }
+    }
+    track(VT_ACCESS_EXECUTE, program.hasPrefix("/") ? program : "\(command.folder ?? workingDirectory)/\(program)")
+  }
+
+  private func track(_ kind: vt_access, _ path: String, depth: Int = 0) {
+    let lookup = FileAccessLog.Lookup(layout: layout, kind: kind.rawValue, path: path)
+    guard !FileAccessLog.isResolved(lookup) else { return }
+    guard kind != VT_ACCESS_WRITE else {
+      if let host = resolvedPath(path).flatMap(hostPath) { FileAccessLog.add(.write(host)) }
+      return
+    }
+    let (target, isStable) = resolve(path)
+    if kind == VT_ACCESS_LIST, let host = target.flatMap(hostPath) {
+      FileAccessLog.add(.listing(host, names: FileTree.names(in: host)))
+    }
+    if kind == VT_ACCESS_EXECUTE, depth < Self.maximumInterpreters, let target,
+      let interpreter = Self.interpreter(in: HostFile(root + target).prefix(Self.headerSize))
+    {
+      track(kind, interpreter, depth: depth + 1)
+    }
+    if isStable { FileAccessLog.markResolved(lookup) }
+  }
+
+  /// Follows a path as the kernel will, and logs each directory, symlink and file on the way.
+  ///
+  /// - Returns: the path without symlinks, or nil if the lookup fails; and whether all runs resolve it the same way.
+  private func resolve(_ path: String) -> (target: String?, isStable: Bool) {
+    var remaining = path.pathParts[...]
+    var directories: [String] = []
+    var symlinks = 0
+    var isStable = image?.container == nil
+    while let name = remaining.popFirst() {
+      if name == ".." { _ = directories.popLast() }
+      guard name != ".", name != ".." else { continue }
+      let parent = directories.last ?? ""
+      let current = parent + "/" + name
+      guard !Self.kernelDirectories.contains(current) else { return (nil, false) }
+      let status = FileTree.status(of: root + current)
+      let isAllowed = status.map(mayUse) ?? true
+      let isSymlink = status.map { $0.st_mode & S_IFMT } == S_IFLNK
+      // An isolated machine has its own /etc. Only a name that is missing or mounted there depends on the host.
+      let isGenerated = image?.container == nil && parent == "/etc" && status != nil && status?.st_dev == rootDevice
+      if !isGenerated, let host = hostPath(current) {
+        log(host, isMounted: status != nil && !isSymlink && image?.container == nil, isAllowed: isAllowed)
+      } else if !isGenerated, status?.isFolder != true || current == workingDirectory || remaining.isEmpty {
+        isStable = false
+      }
+      guard status != nil, isAllowed else { return (nil, isStable) }
+      guard isSymlink else {
+        directories.append(current)
+        continue
+      }
+      symlinks += 1
+      guard symlinks <= Self.maximumSymlinks, let target = FileTree.target(of: root + current) else {
+        return (nil, isStable)
+      }
+      if target.utf8.first == UInt8(ascii: "/") { directories = [] }
+      remaining = target.pathParts[...] + remaining
+    }
+    return (directories.last ?? "/", isStable)
+  }
+
+  private func log(_ host: String, isMounted: Bool, isAllowed: Bool) {
+    let file = HostFile(host)
+    guard isAllowed else { return FileAccessLog.add(.denied(host, stamp: file.stamp)) }
+    if !file.exists, image?.container != nil {
+      // Programs invent any number of names in their copy of a volume, and one listing covers them all.
+      let parent = host.parentPath
+      let lookup = FileAccessLog.Lookup(layout: 0, kind: VT_ACCESS_LIST.rawValue, path: parent)
+      guard !FileAccessLog.isResolved(lookup), HostFile(parent).isDirectory else { return }
+      FileAccessLog.add(.listing(parent, names: FileTree.names(in: parent)))
+      return FileAccessLog.markResolved(lookup)
+    }
+    FileAccessLog.add(.file(host, stamp: file.stamp))
+    // The source of a mount can be a symlink, which the machine does not see.
+    if isMounted, file.isSymlink, !host.isWithin("/etc"), let target = resolvedPath(host) {
+      FileAccessLog.add(.file(target, stamp: HostFile(target).stamp))
+    }
+  }
+
+  /// Whether programs can read or execute a file, or search a directory.
+  private func mayUse(_ status: stat) -> Bool {
+    guard let otherUser, status.st_uid != otherUser, status.st_gid != otherUser else { return true }
+    return status.st_mode & (S_IROTH | S_IXOTH) != 0
+  }
+
+  /// - Parameter path: has no symlink, except at its end.
+  /// - Returns: nil for the files that a run creates, and for those of a container image.
+  private func hostPath(_ path: String) -> String? {
+    guard let image else {
+      let isDevice = path.isWithin("/dev") && !path.isWithin("/dev/shm")
+      return isDevice || path.isWithin(workingDirectory.parentPath) ? nil : path
+    }
+    guard image.container != nil else {
+      return path.isWithin("/.etc") ? "/etc" + path.dropFirst("/.etc".count) : image.realPath(of: path)
+    }
+    guard let (target, source) = volumes.first(where: { path.isWithin($0.target) }) else {
+      return image.isMounted(path) ? image.realPath(of: path) : nil
+    }
+    // A program may have replaced a symlink in its copy by a directory. The original must not lead out of the volume.
+    let inner = path.pathParts.dropFirst(target.pathParts.count)
+    let parent = "/" + inner.dropLast().joined(separator: "/")
+    return FileTree(source).resolve(parent) == parent ? ([source] + inner).joined(separator: "/") : nil
+  }
+
+  /// The file that the kernel loads to execute a script or a dynamically linked program.
+  private static func interpreter(in header: [UInt8]) -> String? {
+    let separators = Array(" \t\n\0".utf8)
+    func word(at offset: Int) -> String {
+      let bytes = header.dropFirst(offset).drop(while: separators.contains).prefix { !separators.contains($0) }
+      return String(decoding: bytes, as: UTF8.self)
+    }
+    func number(at offset: Int, size: Int) -> Int {
+      header.dropFirst(offset).prefix(size).reversed().reduce(0) { $0 << 8 | Int($1) }
+    }
+    if header.starts(with: "#!".utf8) { return word(at: 2) }
+    guard header.starts(with: "\u{7F}ELF".utf8) else { return nil }
+    // System V ABI, "Program Header".
+    let tableOffset = number(at: 32, size: 4)
+    let entrySize = number(at: 54, size: 2)
+    let entryCount = number(at: 56, size: 2)
+    let interpreterType = 3
+    let entries = (0..<entryCount).map { tableOffset + $0 * entrySize }
+    return entries.first { number(at: $0, size: 4) == interpreterType }.map {
+      word(at: number(at: $0 + 8, size: 4))
+    }
+  }
+}
+
+extension String {
+  /// The directory that contains this absolute path.
+  package var parentPath: String { "/" + pathParts.dropLast().joined(separator: "/") }
+}

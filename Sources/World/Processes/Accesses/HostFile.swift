@@ -1,0 +1,82 @@
+import FaultlinePrimitives
+import Foundation
+
+/// The present state of a path on the host. A symlink at its end is not followed.
+package struct HostFile {
+  /// The `fingerprint` of a path that does not exist.
+  private static let absent = "absent"
+  /// Larger files are identified by their `stamp`, because reading them would delay every command.
+  private static let largestHashedSize = 1 << 30
+  private static let chunkSize = 1 << 18
+
+  private let path: String
+  private let status: stat?
+
+  package init(_ path: String) {
+    self.path = path
+    status = FileTree.status(of: path)
+  }
+
+  package var exists: Bool { status != nil }
+  package var permissions: String { status.map { "\($0.st_mode) \($0.st_uid):\($0.st_gid)" } ?? Self.absent }
+  package var isDirectory: Bool { status?.isFolder == true }
+  package var isSymlink: Bool { status.map { $0.st_mode & S_IFMT } == S_IFLNK }
+
+  /// Changes with every modification, even one that restores the size and the modification time. It does not cover the
+  /// entries of a directory.
+  package var stamp: UInt64 {
+    guard let status else { return 0 }
+    guard status.isFile || isSymlink else { return UInt64(status.st_mode) }
+    var digest = Digest()
+    digest.fold(UInt64(status.st_ino), UInt64(status.st_mode))
+    digest.fold(UInt64(status.st_size))
+    for time in [status.st_ctim, status.st_mtim] {
+      digest.fold(UInt64(truncatingIfNeeded: time.tv_sec), UInt64(time.tv_nsec))
+    }
+    return digest.words.low
+  }
+
+  /// The type, the permissions and a hash of the content. It is the same for a copy of the file.
+  package var fingerprint: String {
+    // A name that is not UTF-8 cannot be looked up after decoding, so that file never counts as unchanged.
+    guard let status else { return path.unicodeScalars.contains("\u{FFFD}") ? UUID().uuidString : Self.absent }
+    let mode = String(status.st_mode, radix: 8)
+    var digest = Digest()
+    if isSymlink {
+      digest.fold(bytes: Array((FileTree.target(of: path) ?? "").utf8))
+    } else if !status.isFile {
+      return mode
+    } else if status.st_size > Self.largestHashedSize || !foldContent(into: &digest) {
+      digest.fold(stamp)
+    }
+    return "\(mode) \(Digest.hexadecimal(digest.words.low))"
+  }
+
+  /// The first bytes; empty unless it is a readable regular file.
+  package func prefix(_ count: Int) -> [UInt8] {
+    guard let file = openRegularFile() else { return [] }
+    defer { close(file) }
+    var bytes = [UInt8](repeating: 0, count: count)
+    let length = read(file, &bytes, count)
+    return Array(bytes.prefix(max(0, length)))
+  }
+
+  private func openRegularFile() -> Int32? {
+    guard status?.isFile == true else { return nil }
+    let file = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+    return file < 0 ? nil : file
+  }
+
+  /// Returns false if the file cannot be read. It is not mapped, because a concurrent truncation would raise SIGBUS.
+  private func foldContent(into digest: inout Digest) -> Bool {
+    guard let file = openRegularFile() else { return false }
+    defer { close(file) }
+    let chunk = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.chunkSize, alignment: 16)
+    defer { chunk.deallocate() }
+    while true {
+      let count = read(file, chunk.baseAddress, chunk.count)
+      guard count > 0 else { return count == 0 }
+      digest.fold(bytes: UnsafeRawBufferPointer(rebasing: chunk[..<count]))
+    }
+  }
+}
