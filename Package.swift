@@ -201,7 +201,7 @@ let library: [Target] = [
   target("Library/Hosted", "Scenarios"),
   target("Library/Faultline", "CCommit Hosted Experiments Reports Pages"),
   target("Library/Testing", "Faultline"),
-  target("Library/Command", "Faultline Search Processes Observability Recordings Results", [arguments]),
+  target("Library/Command", "Faultline Search Policies Processes Observability Recordings Results", [arguments]),
 ]
 
 let tools: [Target] = [

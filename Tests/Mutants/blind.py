@@ -83,7 +83,7 @@ def hunt(defect, seed, runs):
         options = f"--seed {seed} --runs {runs} --jobs 1 --fail-fast --no-report --out {folder}".split()
         done = subprocess.run([arguments.path, "hunt", HERE / "hunt.yaml", *options], env={**os.environ, "DEFECT": defect}, capture_output=True)
         assert done.returncode <= 0, done.stderr
-        verdicts = [json.loads(line)["verdict"] for log in pathlib.Path(folder).glob("trials-*") for line in log.open()]
+        verdicts = [json.loads(line)["verdict"] for log in pathlib.Path(folder).glob("trials-*") for line in log.open() if not line.startswith('{"inputs"')]
     has_trapped = done.returncode < 0
     return len(verdicts) + has_trapped if has_trapped or "violation" in verdicts else math.inf
 

@@ -56,6 +56,16 @@ extension ResultSet {
         mine = try write { try Self.insert(set, $0) }
       }
       try write { [seeds] in try Self.keep(seeds, of: mine, set.scenario, $0) }
+      if var version = try part.version(of: set.scenario) {
+        let earlier = try self.version(of: set.scenario) ?? SystemVersion()
+        if let change = version.change(from: earlier) {
+          throw .bad(
+            path: part.folder,
+            "holds '\(set.scenario)' with another version of the program: \(change); expected parts of one version")
+        }
+        version.merge(earlier)
+        try store(version, of: set.scenario)
+      }
       try copy(part, theirs, to: mine, set)
     }
   }

@@ -4,6 +4,7 @@ import FaultlineExperiments
 import FaultlineLanguage
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineReports
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -78,6 +79,9 @@ struct CrashesCommand: AsyncParsableCommand {
     let shard = try shard?.shard() ?? .whole
     let plain = try Run(at: path, seed: seed, settings: settings.texts)
     let isMeant = try selection(in: plain.scenario)
+    let folder = out ?? "results/crashes/\(plain.scenario.name)"
+    let system = try SystemUnderTest([plain.scenario], at: path, outputs: [folder])
+    FileAccessLog.enable(scope: plain.scenario.name)
     Interruption.listen()
     var telemetry = TelemetryPlan.off
     telemetry.crashStates = states ?? 4
@@ -102,9 +106,8 @@ struct CrashesCommand: AsyncParsableCommand {
       try Terminal.print("\(notice)\n")
     }
     if count { return }
-    let folder = out ?? "results/crashes/\(first.scenario.name)"
     let identity = TrialLog.identity(of: first, at: path, options: Units.text(down.time))
-    let log = try TrialLog(in: folder, shard, identity: identity, isFresh: again)
+    let log = try TrialLog(in: folder, shard, identity: identity, of: system, isFresh: again)
     let own = all.trials.enumerated().filter { $0.offset % shard.count == shard.number - 1 }.map(\.element)
     let open = own.filter { log.rows[$0.name] == nil }
     if open.count < own.count {
@@ -183,6 +186,7 @@ struct CrashesCommand: AsyncParsableCommand {
         "\n\(HumanFormat.count(UInt64(same), "trial")), such as at \(HumanFormat.moment(trial.at.nanoseconds)): \(trial.name)\n"
           + "  The run \(sentence).\n  \(Invocation.command(["run", file]))\n")
     }
+    try log.recordInputs()
     if let worst = verdicts.keys.min(), worst != .pass { throw ExitCode(worst.exitCode) }
   }
 

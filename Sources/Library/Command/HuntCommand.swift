@@ -3,6 +3,7 @@ import Faultline
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineResults
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -82,23 +83,30 @@ struct HuntCommand: AsyncParsableCommand {
     let given = try Run(at: path, seed: seed, settings: settings.texts)
     var corpus = Corpus(try points(of: given), seed: given.seed, isGuided: !independent)
     if let junit { try OutputFile.prepare(junit) }
+    let folder = out ?? "results/hunts/\(given.scenario.name)"
+    let system = try SystemUnderTest(
+      corpus.points.map(\.calm), at: path, outputs: [folder, junit].compactMap(\.self))
+    FileAccessLog.enable(scope: given.scenario.name)
     Interruption.listen()
     FreedMemory.keepForNextRun()
     let calm = try runWithoutFaults(&corpus)
-    let folder = out ?? "results/hunts/\(calm.scenario.name)"
     let options =
-      "\(Version.current) \(given.seed) \(independent) \(given.scenario.huntText) \(corpus.points.map(\.settings))"
+      "\(given.seed) \(independent) \(given.scenario.huntText) \(corpus.points.map(\.settings))"
     let identity = TrialLog.identity(of: calm, at: path, options: options)
     let isFutile = corpus.isFutile(after: calm)
     if isFutile { Terminal.tell("A process ends before the time of the faults, so there is no search.\n") }
-    if let parts = engine.parts, !isFutile { try searchWithSlurm(in: folder, parts: parts, identity: identity) }
-    let log = try TrialLog(in: folder, shard, identity: identity, isFresh: again)
+    if let parts = engine.parts, !isFutile {
+      try searchWithSlurm(in: folder, parts: parts, identity: identity, system)
+    }
+    let log = try TrialLog(in: folder, shard, identity: identity, of: system, isFresh: again)
     let hunt = Hunt(corpus, calm: calm, log: log, shard: shard)
     if !engine.isSlurm, !isFutile { try await search(hunt) }
     if noReport { throw Interruption.isRequested ? ExitCode.interrupted : .success }
     let report = HuntReport(hunt, in: folder, jobs: jobs.count, shrinking: shrink.time)
     let verdict = try report.write(junit: junit)
     if Interruption.isRequested { throw ExitCode.interrupted }
+    // A failure also stops reproducing if the program is fixed while it is shrunk.
+    try log.recordInputs()
     if verdict != .pass { throw ExitCode(verdict.exitCode) }
   }
 
@@ -178,7 +186,7 @@ struct HuntCommand: AsyncParsableCommand {
   }
 
   /// Returns when all parts have ended, or were cancelled by Ctrl-C. Their results are then in the folder.
-  private func searchWithSlurm(in folder: String, parts: Int, identity: String) throws {
+  private func searchWithSlurm(in folder: String, parts: Int, identity: String, _ system: SystemUnderTest?) throws {
     let slurm = Slurm(office: URL(fileURLWithPath: "\(folder)/slurm").path, options: engine.sbatch)
     try OutputFile.prepare("\(slurm.office)/array.sh")
     var words = [Invocation.executable.path, "hunt", path, "--out", folder, "--jobs", "1", "--no-report"]
@@ -188,7 +196,9 @@ struct HuntCommand: AsyncParsableCommand {
     if let time { words += ["--for", time.defaultValueDescription] }
     let share = runs.map { " --runs $(((\($0) + \(parts) - SLURM_ARRAY_TASK_ID) / \(parts)))" } ?? ""
     let script = "#!/bin/sh\nexec \(Invocation.shell(words)) --shard $SLURM_ARRAY_TASK_ID/\(parts)\(share)\n"
-    let count = { (part: Int) in TrialLog.count(in: folder, part: part, of: parts, identity: identity) }
+    let count = { (part: Int) in
+      TrialLog.count(in: folder, part: part, of: parts, identity: identity, system: system)
+    }
     let before = (1...parts).map(count)
     let job = try slurm.submit("array", script, ["--array=1-\(parts)"])
     let (start, line) = (ContinuousClock.now, StatusLine(isOn: true, logs: true))

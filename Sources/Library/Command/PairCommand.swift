@@ -75,7 +75,8 @@ struct PairCommand: ParsableCommand {
     for (grid, name) in zip(grids, ["without", "with"]) {
       let sweep = Sweep(
         grid: grid, folder: out + "/" + name, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30,
-        budget: nil, failsFast: false, workers: Jobs.count(jobs), isQuiet: quiet)
+        budget: nil, failsFast: false, workers: Jobs.count(jobs), isQuiet: quiet, reports: report.map { [$0] } ?? []
+      )
       let end = try sweep.run()
       if end.stop == .interrupted { throw ExitCode.interrupted }
       results.append(end.results)

@@ -27,13 +27,17 @@ struct SlurmSweep {
   private func part(_ number: Int) -> String { "\(folder)/parts/\(number)" }
 
   func run() throws -> (results: ResultSet, stop: Sweep.Stop) {
-    guard !ResultSet.exists(in: folder) else { return try finished() }
+    let versions = try SweepVersions(grid, outputs: [folder] + command.reports)
+    if ResultSet.exists(in: folder), let results = try finished(versions) { return (results, .done) }
     let lock = try FolderLock(office)
     defer { withExtendedLifetime(lock) {} }
     let everything = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) })
     let runs = everything.reduce(0) { count, _ in count + 1 }
     let count = command.engine.parts ?? min(max(runs / Self.seedsInPart, 1), Slurm.partLimit)
     try keepPlan(count)
+    for number in 1...count where isFinished(number, of: count, runs) {
+      _ = try versions.resume(ResultSet.open(part(number), readOnly: false))
+    }
     if !command.output.quiet {
       let words = "\(HumanFormat.count(UInt64(runs), "run")) in \(HumanFormat.count(UInt64(count), "part"))"
       Terminal.tell("faultline \(Version.current): \(words) by Slurm\n")
@@ -78,10 +82,21 @@ struct SlurmSweep {
   }
 
   /// The results of a sweep that is already merged. Throws if the folder holds another sweep.
-  private func finished() throws -> (results: ResultSet, stop: Sweep.Stop) {
+  ///
+  /// Returns nil if the sweep has to run again. The results are then removed, because parts merge only into a new file.
+  private func finished(_ versions: SweepVersions) throws -> ResultSet? {
     let results = try ResultSet.open(folder, readOnly: false)
-    for set in grid.sets { _ = try results.enter(set) }
-    return (results, .done)
+    let (sets, hasDiscarded) = try versions.resume(results)
+    // An earlier command may have discarded the runs of a scenario, and ended before it repeated them.
+    let lacksRuns = try zip(sets, grid.sets).contains {
+      try results.finished($0, points: $1.points.count).allSatisfy(\.isEmpty)
+    }
+    guard hasDiscarded || lacksRuns else { return results }
+    guard try results.sets().count == sets.count else {
+      throw ResultError.bad(path: folder, "holds other scenarios too; give the sweep another folder with --out")
+    }
+    try FileManager.default.removeItem(atPath: results.path)
+    return nil
   }
 
   /// Merges what an interrupted sweep has finished. Its parts are kept, and the same command continues them.

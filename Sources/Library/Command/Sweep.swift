@@ -2,6 +2,7 @@ import Faultline
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineReports
 import FaultlineResults
 import FaultlineSearch
@@ -23,6 +24,8 @@ struct Sweep {
   let isQuiet: Bool
   /// Whether the same command continues a sweep that has stopped.
   var continues = true
+  /// The files that the command writes outside of `folder`.
+  var reports: [String] = []
 
   /// Why a sweep ended.
   enum Stop { case done, interrupted, outOfBudget, failed }
@@ -31,14 +34,14 @@ struct Sweep {
     let lock = try FolderLock(folder)
     defer { withExtendedLifetime(lock) {} }
     let results = try ResultSet.openOrCreate(folder)
-    var sets: [Int64] = []
-    for set in grid.sets { sets.append(try results.enter(set)) }
+    let versions = try SweepVersions(grid, outputs: [folder] + reports)
+    let sets = try versions.resume(results).sets
     if retries { for set in sets { _ = try results.forgetUnfinished(set) } }
     let jobs = try self.jobs(results, sets)
     let asked = jobs.asked
     let left = jobs.left.reduce(0) { count, _ in count + 1 }
     announce(asked: asked, left: left)
-    let stop = left == 0 ? .done : try work(jobs.left, left, results, sets)
+    let stop = left == 0 ? .done : try work(jobs.left, left, Keeper(results, versions), sets)
     if continues { tell(stop) }
     return (results, stop)
   }
@@ -57,7 +60,7 @@ struct Sweep {
 
   // MARK: Working
 
-  private func work(_ jobs: SweepJobs, _ count: Int, _ results: ResultSet, _ sets: [Int64]) throws -> Stop {
+  private func work(_ jobs: SweepJobs, _ count: Int, _ keeper: Keeper, _ sets: [Int64]) throws -> Stop {
     let pool = WorkerPool(
       executable: "/proc/self/exe", arguments: ["sweep-worker", "--memory", "\(memory)"], workers: workers,
       timeout: timeout.duration, scenario: { grid.points[$0].text })
@@ -65,13 +68,15 @@ struct Sweep {
     let progress = ProgressDisplay(isOn: !isQuiet, runs: UInt64(count), logs: true)
     defer { progress.clear() }
     var jobs = jobs
-    var keeper = Keeper(results)
+    var keeper = keeper
     var stop = Stop.done
     _ = try pool.run {
       jobs.next()
     } take: { job, outcome in
-      let row = try row(job, outcome)
+      let response = try response(job, outcome)
+      let row = response.row
       let point = grid.points[job.point]
+      keeper.accesses[point.set, default: []] += response.accesses
       try keeper.keep((set: sets[point.set], point: point.number, run: row))
       progress.finishRun(row.summary.verdict)
       if failsFast, row.summary.verdict.isFailure { stop = .failed }
@@ -87,15 +92,16 @@ struct Sweep {
     return stop
   }
 
-  private func row(_ job: SweepJob, _ outcome: WorkerPool.Outcome) throws -> RunRow {
-    func ended(_ verdict: Verdict, _ shape: String, _ sentence: String) -> RunRow {
+  private func response(_ job: SweepJob, _ outcome: WorkerPool.Outcome) throws -> WorkerResponse {
+    func ended(_ verdict: Verdict, _ shape: String, _ sentence: String) -> WorkerResponse {
       let fingerprint = FailureFingerprint(promise: verdict.words, role: "", detail: shape).description
-      return RunRow(seed: job.seed, endedAs: verdict, fingerprint: fingerprint, sentence: sentence)
+      return WorkerResponse(
+        row: RunRow(seed: job.seed, endedAs: verdict, fingerprint: fingerprint, sentence: sentence))
     }
     switch outcome {
     case .answered(let line):
       do {
-        return try JSONDecoder().decode(RunRow.self, from: Data(line))
+        return try JSONDecoder().decode(WorkerResponse.self, from: Data(line))
       } catch {
         let text = String(decoding: line.prefix(80), as: UTF8.self)
         throw WorkerPool.WorkerError(description: "a worker process answered '\(text)'; expected a run")
@@ -150,10 +156,16 @@ struct Sweep {
 /// Collects rows and writes them in batches. If a row is lost before it is written, the next sweep runs its seed again.
 private struct Keeper {
   private let results: ResultSet
+  private let versions: SweepVersions
+  /// What the collected runs have used, by the index of their set.
+  var accesses: [Int: [FileAccess]] = [:]
   private var rows: [ResultSet.Finished] = []
   private var last = ContinuousClock.now
 
-  init(_ results: ResultSet) { self.results = results }
+  init(_ results: ResultSet, _ versions: SweepVersions) {
+    self.results = results
+    self.versions = versions
+  }
 
   mutating func keep(_ row: ResultSet.Finished) throws {
     rows.append(row)
@@ -165,6 +177,7 @@ private struct Keeper {
     let now = ContinuousClock.now
     guard now - last >= interval else { return }
     last = now
+    for (set, used) in exchange(&accesses, with: [:]) { try versions.record(used, ofSet: set, in: results) }
     try results.keep(rows)
     rows.removeAll(keepingCapacity: true)
   }

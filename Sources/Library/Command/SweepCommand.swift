@@ -75,7 +75,7 @@ struct SweepCommand: ParsableCommand {
     let grid = try SweepGrid.read(paths, settings: settings.texts, seeds: seeds?.seeds)
     if !output.quiet { ScenarioFiles.tellLeftovers(in: paths) }
     Interruption.listen()
-    for file in [output.junit, output.csv].compactMap(\.self) { try OutputFile.prepare(file) }
+    for file in reports { try OutputFile.prepare(file) }
     let end = engine.isSlurm ? try SlurmSweep(command: self, grid: grid).run() : try local(grid, shard).run()
     var summary = try end.results.summary()
     summary.isStopped = end.stop != .done
@@ -90,8 +90,10 @@ struct SweepCommand: ParsableCommand {
   private func local(_ grid: SweepGrid, _ shard: Shard) -> Sweep {
     Sweep(
       grid: grid, folder: out, shard: shard, retries: retry, timeout: timeout, memory: memory.bytes, budget: budget,
-      failsFast: failFast, workers: Jobs.count(jobs), isQuiet: output.quiet)
+      failsFast: failFast, workers: Jobs.count(jobs), isQuiet: output.quiet, reports: reports)
   }
+
+  var reports: [String] { [output.junit, output.csv].compactMap(\.self) }
 
   /// The arguments of `sweep` in each task of Slurm, except `--shard` and `--out`.
   var taskArguments: [String] {

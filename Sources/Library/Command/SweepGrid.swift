@@ -20,6 +20,8 @@ struct SweepGrid {
 
   private(set) var sets: [PlannedSet] = []
   private(set) var points: [Point] = []
+  /// For each set, the scenarios at those of its points that start processes.
+  private(set) var pointsWithProcesses: [[Scenario]] = []
 
   /// - Parameter seeds: replace the scenarios' own seeds, which are those of the `sweep` section or else the scenario's
   ///   one seed.
@@ -31,15 +33,20 @@ struct SweepGrid {
     let given = try ScenarioFiles.settings(settings)
     let files = try ScenarioFiles.each(paths) { path throws(ScenarioError) in
       var (points, impossible): ([String], Scenario?) = ([], nil)
+      var withProcesses: [Scenario] = []
       let scenario = try ScenarioReader.read(path: path, settings: given) {
         points.append(ScenarioWriter.yaml($0))
+        if $0.cluster.program.startsProcesses { withProcesses.append($0) }
         if $0.identity?.settings.obstacle != nil { impossible = $0 }
       }
-      return (file: ScenarioFile(path: path, scenario: scenario), points: points, impossible: impossible)
+      if points.isEmpty, scenario.cluster.program.startsProcesses { withProcesses = [scenario] }
+      return (
+        file: ScenarioFile(path: path, scenario: scenario), points: points, impossible: impossible, withProcesses
+      )
     }
     var grid = SweepGrid()
     var places: [String: String] = [:]
-    for (file, points, impossible) in files {
+    for (file, points, impossible, withProcesses) in files {
       try (impossible ?? file.scenario).requireMachine(file.path)
       if let reason = file.scenario.cluster.program.processes?.realTimeReason {
         Terminal.tell("warning: \(file.path) runs in real time and cannot be repeated, because \(reason)\n")
@@ -57,6 +64,7 @@ struct SweepGrid {
           "\(file.path.harmless): seeds of a sweep end at \(SweepPlan.greatestSeed); found \(seeds.upperBound)")
       }
       grid.add(file, points, settings, seeds)
+      grid.pointsWithProcesses.append(withProcesses)
     }
     return grid
   }

@@ -2,6 +2,7 @@ import ArgumentParser
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineReports
 import FaultlineResults
 import FaultlineScenarioLanguage
@@ -37,6 +38,7 @@ struct SweepWorkerCommand: ParsableCommand {
       guard let scenario = scenarios[order.point] else {
         throw ValidationError("point \(order.point) has no scenario; expected one with its first seeds")
       }
+      FileAccessLog.enable(scope: scenario.name)
       for seed in order.seeds { try Terminal.write(Self.answer(scenario, seed)) }
     }
   }
@@ -51,7 +53,8 @@ struct SweepWorkerCommand: ParsableCommand {
       $0.count > 0 || awaited.contains($0.name) || MarkCount.isProperty($0.name)
     }
     let row = RunRow(summary, fingerprint: fingerprint(result, summary), cpuNS: (ProcessorTime.used - cpu).count)
-    return Array(try JSONEncoder().encode(row)) + [UInt8(ascii: "\n")]
+    let response = WorkerResponse(row: row, accesses: FileAccessLog.take())
+    return Array(try JSONEncoder().encode(response)) + [UInt8(ascii: "\n")]
   }
 
   /// The fingerprint by which equal outcomes are grouped; nil if the run passed. Inconclusive runs are grouped by their
@@ -73,6 +76,13 @@ struct SweepWorkerCommand: ParsableCommand {
       _exit(0)
     }
   }
+}
+
+/// What a worker writes for each seed.
+struct WorkerResponse: Codable {
+  let row: RunRow
+  /// Those that this worker has not yet reported for the scenario.
+  var accesses: [FileAccess] = []
 }
 
 enum ProcessorTime {

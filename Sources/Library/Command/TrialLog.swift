@@ -1,6 +1,9 @@
+import Faultline
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineResults
 import FaultlineScenarioLanguage
 import FaultlineSearch
 import FaultlineSystem
@@ -10,7 +13,7 @@ import Foundation
 final class TrialLog {
   struct Row: Codable {
     /// Rows with another one are about another scenario or program.
-    let identity: String
+    var identity: String
     let trial: String
     let verdict: Verdict
     let fingerprint, cause: String?
@@ -26,6 +29,14 @@ final class TrialLog {
     var unjudged: Trial?
   }
 
+  /// A line with inputs of the rows after it. Only scenarios that start processes have such lines.
+  private struct Inputs: Codable {
+    let inputs: SystemVersion
+  }
+
+  /// The identity of the rows of another version of the system under test.
+  private static let outdatedIdentity = ""
+
   /// Those of all parts, by `Row.trial`.
   private(set) var rows: [String: Row] = [:]
   /// Those of this part, in their order.
@@ -36,29 +47,41 @@ final class TrialLog {
   private(set) var lastNumber = 0
   let identity: String
   private let path: String
+  private let system: SystemUnderTest?
 
   /// - Parameter isFresh: whether the earlier results of this part are dropped.
-  init(in folder: String, _ shard: Shard, identity: String, isFresh: Bool) throws {
+  init(in folder: String, _ shard: Shard, identity: String, of system: SystemUnderTest?, isFresh: Bool) throws {
+    self.system = system
     self.identity = identity
     path = Self.path(in: folder, part: shard.number, of: shard.count)
     try OutputFile.prepare(path)
-    let earlier = isFresh ? [] : Self.read(path)
+    try system?.record(FileAccessLog.take())
+    var change: String?
+    func read(_ path: String) -> [Row] {
+      let part = Self.read(path, identity: identity, of: system)
+      change = change ?? part.change
+      return part.rows
+    }
+    let earlier = isFresh ? [] : read(path)
     own = earlier.filter { $0.identity == identity }
     let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
     var all = earlier
     for name in names where name.hasPrefix("trials-") && "\(folder)/\(name)" != path {
-      if !isFresh || name.hasSuffix("-of-\(shard.count).jsonl") { all += Self.read("\(folder)/\(name)") }
+      if !isFresh || name.hasSuffix("-of-\(shard.count).jsonl") { all += read("\(folder)/\(name)") }
     }
+    if let change, own.isEmpty { Terminal.tell("\(change), so earlier results in \(folder) no longer count.\n") }
     for row in all where row.identity == identity { rows[row.trial] = row }
     let isOutdated = { [rows] (row: Row) in rows[row.trial] == nil && (row.failed ?? row.lesson?.kept) != nil }
     outdated = all.filter(isOutdated).grouped(by: \.trial).map { $0.elements[0] }
     lastNumber = all.compactMap { Int($0.trial) }.filter(shard.has).max() ?? 0
     // This also drops a last line that is cut short.
     let needed = earlier.filter { $0.identity == identity || isOutdated($0) || Int($0.trial) == lastNumber }
-    try OutputFile.write(needed.flatMap(Self.line), to: path)
+    let inputs = try system.map { try Self.line(Inputs(inputs: $0.version)) } ?? Data()
+    let lines = try needed.flatMap { try Self.line($0) }
+    try OutputFile.write(inputs + lines, to: path)
   }
 
-  /// Changes with the scenario and the programs, also if only their recovery has changed, which a run without faults does not show.
+  /// Changes with the scenario, its baseline run and Faultline. `SystemUnderTest` covers the files of real programs.
   ///
   /// - Parameters:
   ///   - path: that of the scenario.
@@ -67,32 +90,51 @@ final class TrialLog {
     var digest = run.digest
     let folder = URL(fileURLWithPath: path).deletingLastPathComponent().path
     digest.fold(bytes: Array((options + ScenarioWriter.brief(run.scenario, in: folder)).utf8))
-    for file in run.startedFiles?.sorted() ?? [] {
-      (try? Data(contentsOf: URL(fileURLWithPath: file), options: .alwaysMapped))?.withUnsafeBytes {
-        digest.fold(bytes: $0)
-      }
-    }
+    // Nodes that are written in Swift are part of this executable.
+    digest.fold(bytes: Array((Version.isExact ? Version.current : Version.build).utf8))
     return "\(digest)"
   }
 
   /// The number of results that a part has so far.
-  static func count(in folder: String, part: Int, of parts: Int, identity: String) -> Int {
-    read(path(in: folder, part: part, of: parts)).count { $0.identity == identity }
+  static func count(in folder: String, part: Int, of parts: Int, identity: String, system: SystemUnderTest?) -> Int
+  {
+    read(path(in: folder, part: part, of: parts), identity: identity, of: system).rows.count {
+      $0.identity == identity
+    }
   }
 
   private static func path(in folder: String, part: Int, of parts: Int) -> String {
     "\(folder)/trials-\(part)-of-\(parts).jsonl"
   }
 
-  private static func read(_ path: String) -> [Row] {
+  /// Returns the rows of a file, and the reason if they are not valid for the present system.
+  private static func read(_ path: String, identity: String, of system: SystemUnderTest?) -> (
+    rows: [Row], change: String?
+  ) {
     let lines = ConfinedPath(path).contents()?.split(separator: UInt8(ascii: "\n")) ?? []
     let decoder = JSONDecoder()
-    return lines.compactMap { line in
-      guard let last = line.lastIndex(of: UInt8(ascii: ",")), line[last...] == ending(of: line[..<last]) else {
-        return nil
+    var rows: [Row] = []
+    var stored = SystemVersion()
+    var isComplete = true
+    for (index, line) in lines.enumerated() {
+      let isIntact = line.lastIndex(of: UInt8(ascii: ",")).map { line[$0...] == ending(of: line[..<$0]) } ?? false
+      if isIntact, let row = try? decoder.decode(Row.self, from: line) {
+        rows.append(row)
+      } else if isIntact, let inputs = try? decoder.decode(Inputs.self, from: line) {
+        stored.merge(inputs.inputs)
+      } else if index < lines.count - 1 {
+        isComplete = false
       }
-      return try? decoder.decode(Row.self, from: line)
     }
+    guard let system, rows.contains(where: { $0.identity != outdatedIdentity }) else { return (rows, nil) }
+    var change =
+      isComplete && !stored.isEmpty ? system.resume(from: stored) : "The list of input files is incomplete"
+    if change == nil, !rows.contains(where: { $0.identity == identity }) {
+      change = "The scenario, an option, the baseline run or Faultline has changed"
+    }
+    // Their inputs are not kept, so these rows must not count again if the change is reverted.
+    for index in rows.indices where change != nil { rows[index].identity = outdatedIdentity }
+    return (rows, change)
   }
 
   /// The last member of a row is a checksum, so that nothing in a row needs a check of its own.
@@ -102,16 +144,29 @@ final class TrialLog {
     return Data(",\"sum\":\(digest.words.low >> 32)}".utf8)
   }
 
-  private static func line(_ row: Row) throws -> Data {
+  private static func line(_ row: some Encodable) throws -> Data {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     let members = try encoder.encode(row).dropLast()
     return members + ending(of: members) + [UInt8(ascii: "\n")]
   }
 
+  /// Stores the inputs that runs have used so far.
+  ///
+  /// - Throws: `CommandError` if the system under test has changed since the command began.
+  func recordInputs() throws {
+    guard let new = try system?.record(FileAccessLog.take()), !new.isEmpty else { return }
+    try write(Inputs(inputs: new))
+  }
+
   func append(_ row: Row) throws {
+    try recordInputs()
     rows[row.trial] = row
     own.append(row)
+    try write(row)
+  }
+
+  private func write(_ row: some Encodable) throws {
     do {
       let file = try ConfinedPath(path).open(O_WRONLY | O_APPEND)
       try file.write(contentsOf: Self.line(row))

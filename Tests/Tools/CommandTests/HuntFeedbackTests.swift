@@ -12,6 +12,7 @@ struct HuntFeedbackTests {
 
   private func rows(_ file: String) throws -> [String] {
     try String(contentsOfFile: file, encoding: .utf8).split(separator: "\n").map(String.init)
+      .filter { !$0.hasPrefix(#"{"inputs""#) }
   }
 
   @Test(

@@ -78,6 +78,23 @@ struct SlurmTests {
     }
   }
 
+  @Test("Neither finished parts nor merged results outlive their program", .enabled(if: ServerRun.isPossible))
+  func changedProgram() throws {
+    let place = try Workspace("nodes: 1, server: {command: sh /scenario/node.sh}")
+    let slurm = try Understudy(in: place.folder)
+    func sweep(_ script: String) throws -> Int32 {
+      try script.write(toFile: "\(place.folder)/node.sh", atomically: true, encoding: .utf8)
+      let options = ["--seeds", "1..2", "--parts", "2", "--no-report", "--out", "\(place.folder)/out"]
+      return try slurm.run(["sweep", "\(place.folder)/run.yaml"] + options).status
+    }
+    try slurm.lose(2, times: 2)
+    #expect(try sweep("exit 1") == 70)
+    #expect(try sweep("sleep 999") == 0)
+    let calls = slurm.calls
+    #expect(try sweep("sleep 999") == 0 && slurm.calls == calls)
+    #expect(try sweep("exit 1") == 1)
+  }
+
   @Test("A hunt with Slurm has the runs of one on this machine, and names a part that was lost")
   func hunt() throws {
     try SweepFixture.within { (folder: String) throws -> Void in

@@ -1,0 +1,82 @@
+import FaultlineProcesses
+import FaultlineResults
+import FaultlineSystem
+import Foundation
+
+/// Tells results, reports and logs from the files of a program.
+///
+/// Python lists the directory of its script. Without this distinction, results written there would invalidate themselves.
+struct OutputPaths {
+  private static let logSuffixes = [".log", ".out", ".err"]
+  private static let resultKinds: Set = ["runs", "hunts", "sweeps", "crashes"]
+  private static let resultNames: Set = [
+    "failures", "parts", "slurm", "inconclusive.yaml", "unreached.txt", "report.html",
+  ]
+  private static let resultPrefixes = [
+    "results.sqlite", ".results.sqlite", "trials-", "finding-", "cause-", "unrepeated-",
+  ]
+  /// Programs that use these look them up by name, which is tracked separately.
+  private static let toolDirectories: Set = [".git", "__pycache__"]
+  private static let maximumDepth = 4
+  private static let junitHeaderSize = 256
+
+  /// The outputs of this command, including the files to which standard output and error are redirected.
+  private let named: Set<String>
+  /// The directory of the scenario and the working directory, where users put their logs.
+  private let projectDirectories: Set<String>
+
+  init(_ paths: [String], scenarioDirectory: String) {
+    func spellings(_ path: String) -> [String] {
+      [absolutePath(path, in: ""), resolvedPath(path)].compactMap(\.self)
+    }
+    let streams = [1, 2].compactMap {
+      try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)")
+    }
+    named = Set((paths + streams.filter { $0.hasPrefix("/") }).flatMap(spellings))
+    projectDirectories = Set([scenarioDirectory, "."].flatMap(spellings))
+  }
+
+  /// Whether Faultline writes this path, so that it is no input even if a program reads it.
+  func contains(_ path: String) -> Bool {
+    if named.contains(path) { return !HostFile(path).isDirectory }
+    var directory = ""
+    for name in path.pathParts {
+      if isResult(name, in: directory) { return true }
+      directory += "/" + name
+    }
+    return false
+  }
+
+  /// The entries of a directory that may matter to a program.
+  func listing(of directory: String, names: [String]) -> SystemVersion.Listing {
+    let isProject = projectDirectories.contains(directory)
+    let outputs = names.filter { named.contains("\(directory)/\($0)") && contains("\(directory)/\($0)") }
+    let inputs = names.filter { !isIgnored($0, in: directory, isProject: isProject, depth: 0) }
+    return SystemVersion.Listing(names: Set(inputs), outputs: Set(outputs))
+  }
+
+  private func isIgnored(_ name: String, in directory: String, isProject: Bool, depth: Int) -> Bool {
+    if Self.toolDirectories.contains(name) || isResult(name, in: directory) { return true }
+    let path = "\(directory)/\(name)"
+    let file = HostFile(path)
+    guard file.isDirectory else {
+      if named.contains(path) { return true }
+      guard isProject else { return false }
+      let header = name.hasSuffix(".xml") ? file.prefix(Self.junitHeaderSize) : []
+      return Self.logSuffixes.contains(where: name.hasSuffix)
+        || String(decoding: header, as: UTF8.self).contains("<testsuite")
+    }
+    guard depth < Self.maximumDepth, isProject || named.contains(where: { $0.isWithin(path) }) else { return false }
+    return FileTree.names(in: path).allSatisfy { isIgnored($0, in: path, isProject: true, depth: depth + 1) }
+  }
+
+  private func isResult(_ name: String, in directory: String) -> Bool {
+    if Self.resultKinds.contains(name) { return directory.hasSuffix("/results") }
+    guard Self.resultNames.contains(name) || Self.resultPrefixes.contains(where: name.hasPrefix) else {
+      return false
+    }
+    return named.contains(directory) || ResultSet.hasFile(in: directory)
+      || HostFile("\(directory)/slurm/array.sh").exists
+      || FileTree.names(in: directory).contains { $0.hasPrefix("trials-") && $0.hasSuffix(".jsonl") }
+  }
+}

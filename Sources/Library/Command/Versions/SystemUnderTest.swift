@@ -1,0 +1,151 @@
+import FaultlinePrimitives
+import FaultlineProcesses
+import FaultlineReports
+import FaultlineResults
+import FaultlineScenarios
+import FaultlineSystem
+
+/// Decides for `sweep`, `hunt` and `crashes` whether results belong to the programs that are on the host now.
+///
+/// A run is deterministic, so its result stays valid until something changes that the run has looked at.
+final class SystemUnderTest {
+  /// The prefix of the fingerprint of a file that programs may not read. A hash of its content must not be stored.
+  private static let denied = "denied "
+
+  /// All inputs that are known so far.
+  private(set) var version = SystemVersion()
+  private let directory: [String]
+  private let outputs: OutputPaths
+  private let imageDigests: Set<String>
+  /// By absolute path, the stamp that each file of `version` must keep.
+  private var stamps: [String: UInt64] = [:]
+  /// Paths that the programs themselves may modify. A change invalidates stored results, but does not end the command.
+  private var written: Set<String> = []
+  private var fingerprints: [String: (stamp: UInt64, text: String)] = [:]
+
+  /// Returns nil if the scenario starts no process, and so depends on nothing but its text and Faultline.
+  ///
+  /// - Parameters:
+  ///   - points: the scenario at each point of its grid.
+  ///   - outputs: the files and directories that the command writes.
+  init?(_ points: [Scenario], at path: String, outputs: [String]) throws {
+    guard points.contains(where: \.cluster.program.startsProcesses) else { return nil }
+    let directory = absolutePath(path, in: "").parentPath
+    self.directory = directory.pathParts
+    self.outputs = OutputPaths(outputs, scenarioDirectory: directory)
+    let inputs = ScenarioInputs(of: points, in: directory, outputs: self.outputs)
+    imageDigests = inputs.imageDigests
+    version.values = inputs.values.mapValues { value in
+      var digest = Digest()
+      digest.fold(bytes: Array(value.utf8))
+      return Digest.hexadecimal(digest.words.low)
+    }
+    try record(inputs.accesses)
+  }
+
+  /// Checks the version of stored results. If they are valid, their inputs become part of `version`.
+  ///
+  /// - Returns: what has changed since they were stored; nil if nothing has.
+  func resume(from stored: SystemVersion) -> String? {
+    var current = SystemVersion()
+    var currentStamps: [String: UInt64] = [:]
+    current.values = version.values
+    for (key, old) in stored.files {
+      let path = path(of: key)
+      guard !outputs.contains(path) else { continue }
+      currentStamps[path] = HostFile(path).stamp
+      current.files[key] = fingerprint(of: path, isDenied: old.hasPrefix(Self.denied))
+    }
+    for (key, old) in stored.listings {
+      let path = path(of: key)
+      let listing = outputs.listing(of: path, names: FileTree.names(in: path))
+      current.listings[key] = .init(names: listing.names, outputs: listing.outputs.union(old.outputs))
+    }
+    if let change = current.change(from: stored) { return change }
+    version.merge(current)
+    stamps.merge(currentStamps) { own, _ in own }
+    return nil
+  }
+
+  /// Adds what runs have used, and checks that no input has changed. Call it before storing their results.
+  ///
+  /// - Returns: the inputs that are new in `version`.
+  /// - Throws: `CommandError` if the runs may have seen different versions.
+  @discardableResult
+  func record(_ accesses: [FileAccess]) throws -> SystemVersion {
+    var new = SystemVersion()
+    for case .write(let path) in accesses { written.insert(path) }
+    for access in accesses {
+      switch access {
+      case .file(let path, let stamp): try add(path, stamp: stamp, isDenied: false, to: &new)
+      case .denied(let path, let stamp): try add(path, stamp: stamp, isDenied: true, to: &new)
+      case .listing(let path, let names):
+        let key = key(of: path)
+        guard version.listings[key] == nil, new.listings[key] == nil, !outputs.contains(path) else { continue }
+        new.listings[key] = outputs.listing(of: path, names: names)
+      case .image(let digest):
+        guard imageDigests.contains(digest) else { throw Self.changed("a container image") }
+      case .write: break
+      }
+    }
+    version.merge(new)
+    for (path, stamp) in stamps where !written.contains(path) && HostFile(path).stamp != stamp {
+      throw Self.changed(key(of: path))
+    }
+    return new
+  }
+
+  private func add(_ path: String, stamp: UInt64, isDenied: Bool, to new: inout SystemVersion) throws {
+    if let known = stamps[path] {
+      guard known == stamp || written.contains(path) else { throw Self.changed(key(of: path)) }
+      return
+    }
+    // The directories above the scenario differ between checkouts.
+    guard !directory.starts(with: path.pathParts), !outputs.contains(path) else { return }
+    guard written.contains(path) || !isNewEntry(path) else { throw Self.changed(key(of: path)) }
+    stamps[path] = stamp
+    new.files[key(of: path)] = fingerprint(of: path, isDenied: isDenied)
+  }
+
+  /// Whether the file has appeared since a run listed its directory. New files that no run uses do not end a command.
+  private func isNewEntry(_ path: String) -> Bool {
+    guard let listing = version.listings[key(of: path.parentPath)], let name = path.pathParts.last,
+      !listing.names.contains(name), !listing.outputs.contains(name), HostFile(path).exists
+    else { return false }
+    return !outputs.listing(of: path.parentPath, names: [name]).names.isEmpty
+  }
+
+  private func fingerprint(of path: String, isDenied: Bool) -> String {
+    let file = HostFile(path)
+    if isDenied { return Self.denied + file.permissions }
+    if let known = fingerprints[path], known.stamp == file.stamp { return known.text }
+    let text = file.fingerprint
+    fingerprints[path] = (file.stamp, text)
+    return text
+  }
+
+  private static func changed(_ input: String) -> CommandError {
+    CommandError(
+      .badInput,
+      "\(input.harmlessLine) has changed while the command was running; expected one version for all runs. Run the command again"
+    )
+  }
+
+  // MARK: Stored paths
+
+  /// Relative paths make a checkout in another place check its own files.
+  private func key(of path: String) -> String {
+    let parts = path.pathParts
+    let common = zip(parts, directory).prefix { $0 == $1 }.count
+    if common == 0, (CommandWords.software + ["/etc"]).contains(where: path.isWithin) { return path }
+    let relative = Array(repeating: "..", count: directory.count - common) + parts.dropFirst(common)
+    return relative.isEmpty ? "." : relative.joined(separator: "/")
+  }
+
+  private func path(of key: String) -> String {
+    guard key.utf8.first != UInt8(ascii: "/") else { return key }
+    let parts = key.pathParts.filter { $0 != "." }
+    let levels = parts.prefix { $0 == ".." }.count
+    return "/" + (directory.dropLast(levels) + parts.dropFirst(levels)).joined(separator: "/")
+  }
+}
