@@ -1,13 +1,15 @@
 import FaultlineSystem
 import Foundation
 
-/// Ensures that only one sweep at a time writes into a folder. The system releases the lock when the process ends,
+/// Ensures that only one command at a time writes into a folder. The system releases the lock when the process ends,
 /// however it ends.
 package final class FolderLock {
   private let descriptor: Int32
 
-  /// - Parameter folder: created if it is missing.
-  package init(_ folder: String) throws(ResultError) {
+  /// - Parameters:
+  ///   - folder: created if it is missing.
+  ///   - holder: what the error calls a command that has the lock.
+  package init(_ folder: String, holder: String = "sweep") throws(ResultError) {
     do {
       try ConfinedPath(folder).createDirectory()
     } catch {
@@ -17,7 +19,7 @@ package final class FolderLock {
     guard descriptor >= 0 else { throw .inputOutput(path: folder, String(cString: strerror(errno))) }
     guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
       close(descriptor)
-      throw .inputOutput(path: folder, "another sweep is writing there")
+      throw .inputOutput(path: folder, "another \(holder) is writing there")
     }
   }
 

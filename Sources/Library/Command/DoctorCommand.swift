@@ -38,13 +38,16 @@ struct DoctorCommand: ParsableCommand {
     let (traced, isolated, above) = (
       VirtualMachine.obstacle, VirtualMachine.isolationObstacle, "Mend the check above first."
     )
+    let overlay = VirtualMachine.overlayObstacle
     return [
       ("Linux \(release)", "servers", isOld ? "it is older than 5.12" : nil, "Install a newer kernel."),
       ("ptrace on x86-64", "virtual time", traced, tracing),
       ("user namespaces", "servers", isolated, traced == nil ? namespaces : above),
+      ("overlayfs", "images", overlay, isolated == nil ? "Run: sudo modprobe overlay" : above),
       (
-        "overlayfs", "images", VirtualMachine.overlayObstacle,
-        isolated == nil ? "Run: sudo modprobe overlay" : above
+        "two runs of a small scenario", "deterministic results",
+        overlay == nil ? SelfTest.problem() : "it cannot start",
+        overlay == nil ? inContainer : above
       ),
     ]
   }

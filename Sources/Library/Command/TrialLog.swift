@@ -48,6 +48,7 @@ final class TrialLog {
   let identity: String
   private let path: String
   private let system: SystemUnderTest?
+  private let lock: FolderLock
 
   /// - Parameter isFresh: whether the earlier results of this part are dropped.
   init(in folder: String, _ shard: Shard, identity: String, of system: SystemUnderTest?, isFresh: Bool) throws {
@@ -55,11 +56,16 @@ final class TrialLog {
     self.identity = identity
     path = Self.path(in: folder, part: shard.number, of: shard.count)
     try OutputFile.prepare(path)
+    lock = try FolderLock("\(folder)/.lock-\(shard.number)-of-\(shard.count)", holder: "`hunt` or `crashes`")
     try system?.record(FileAccessLog.take())
     var change: String?
     func read(_ path: String) -> [Row] {
       let part = Self.read(path, identity: identity, of: system)
       change = change ?? part.change
+      if part.damaged > 0 {
+        let count = HumanFormat.count(UInt64(part.damaged), "damaged row")
+        Terminal.tell("warning: \(path): dropping \(count), which may have had failures; --again starts over\n")
+      }
       return part.rows
     }
     let earlier = isFresh ? [] : read(path)
@@ -109,32 +115,34 @@ final class TrialLog {
 
   /// Returns the rows of a file, and the reason if they are not valid for the present system.
   private static func read(_ path: String, identity: String, of system: SystemUnderTest?) -> (
-    rows: [Row], change: String?
+    rows: [Row], damaged: Int, change: String?
   ) {
-    let lines = ConfinedPath(path).contents()?.split(separator: UInt8(ascii: "\n")) ?? []
+    let content = ConfinedPath(path).contents() ?? Data()
+    let lines = content.split(separator: UInt8(ascii: "\n"))
     let decoder = JSONDecoder()
     var rows: [Row] = []
     var stored = SystemVersion()
-    var isComplete = true
+    // An unfinished last line is no damage: its writer was killed, or still runs.
+    var damaged = 0
     for (index, line) in lines.enumerated() {
       let isIntact = line.lastIndex(of: UInt8(ascii: ",")).map { line[$0...] == ending(of: line[..<$0]) } ?? false
       if isIntact, let row = try? decoder.decode(Row.self, from: line) {
         rows.append(row)
       } else if isIntact, let inputs = try? decoder.decode(Inputs.self, from: line) {
         stored.merge(inputs.inputs)
-      } else if index < lines.count - 1 {
-        isComplete = false
+      } else if index < lines.count - 1 || content.last == UInt8(ascii: "\n") {
+        damaged += 1
       }
     }
-    guard let system, rows.contains(where: { $0.identity != outdatedIdentity }) else { return (rows, nil) }
+    guard let system, rows.contains(where: { $0.identity != outdatedIdentity }) else { return (rows, damaged, nil) }
     var change =
-      isComplete && !stored.isEmpty ? system.resume(from: stored) : "The list of input files is incomplete"
+      damaged == 0 && !stored.isEmpty ? system.resume(from: stored) : "The list of input files is incomplete"
     if change == nil, !rows.contains(where: { $0.identity == identity }) {
       change = "The scenario, an option, the baseline run or Faultline has changed"
     }
     // Their inputs are not kept, so these rows must not count again if the change is reverted.
     for index in rows.indices where change != nil { rows[index].identity = outdatedIdentity }
-    return (rows, change)
+    return (rows, damaged, change)
   }
 
   /// The last member of a row is a checksum, so that nothing in a row needs a check of its own.

@@ -136,8 +136,9 @@ final class MachineHost: @unchecked Sendable {
     case .isolated(let makeImage):
       let old = (image: self.image, disk: disk, machine: machine)
       var image = try makeImage(program)
-      let volumes = life.volumes.attach(to: &image, model: fileSystem)
-      let isolated = try VirtualMachine(image, network, limits: limits, observer, logsCalls: logsCalls)
+      let volumes = try life.volumes.attach(to: &image, model: fileSystem)
+      let isolated = try VirtualMachine(
+        image, network, limits: limits, observer, logsCalls: logsCalls, volumeStore: life.volumes.store)
       machine = isolated
       observer.disk = HostedDisk(image.disk(in: isolated.root), model: fileSystem)
       disk?.shared = volumes
@@ -301,6 +302,7 @@ final class MachineHost: @unchecked Sendable {
       try start(recovered)
       firstStart = firstStart ?? clock
       role = new
+      if image != nil { tasks.append(NameServer()) }
       tasks +=
         isVisited
         ? [] : program.listeners(isClient: index >= cluster.nodes) + (life.template?.tasks(on: self) ?? [])

@@ -72,6 +72,12 @@ extension Scenario {
       return WorkloadVerifier(self, workload, generator, seed: seed, hosts: hosts, routes: routes)
     }
     plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts, verifier: verifier))
+    if plan.clockStart == .zero {
+      // Programs seed their random numbers with the time. All clocks move together, so that there is no skew, and only by minutes,
+      // so that nothing from a reused setup has expired.
+      let startSeconds: UInt64 = 300
+      plan.clockStart = .seconds(Int64((seed &- 1) % startSeconds))
+    }
     return plan
   }
 }

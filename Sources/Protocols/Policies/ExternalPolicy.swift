@@ -15,6 +15,8 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
   private let nodes: [String]
   /// nil until the first call.
   private var process: ChildProcess?
+  /// Kills the policy if this process dies. A busy policy would not notice that its input has ended.
+  private var reaper: ChildProcess?
   private var lastAnswer = ""
   /// Most answers are equal to the one before, and parsing one takes a tenth of a step of an agent that learns.
   private var parsed: (text: String, value: Value)?
@@ -35,6 +37,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     _ = process?.rest { Interruption.isRequested || ContinuousClock.now > deadline }
     // The program may have ended and left children.
     process?.signal(SIGKILL)
+    reaper?.end()
     process?.end()
   }
 
@@ -184,6 +187,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
       let environment = ["PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"]
       let started = try ChildProcess(command.words, errors: .copied, environment: environment)
       process = started
+      reaper = try ChildProcess(["/bin/sh", "-c", "read line; kill -KILL -\(started.identifier)"], errors: .kept)
       return started
     } catch {
       throw PolicyError("could not be started: \(error)")

@@ -101,6 +101,17 @@ void reap_orphans(vt_machine *);
 /// The bytes in the segments of System V shared memory of an isolated machine.
 size_t measure_segments(vt_machine *);
 
+/// It may only make system calls. On failure, it returns -1 and sets `errno`.
+typedef int (*init_function)(const char *argument);
+/// Calls a function in the init process, with all capabilities in the machine's namespaces. Passes on its result and `errno`.
+int call_in_init(vt_machine *, init_function, const char *argument);
+/// Returns the host's copy of a descriptor of the init process, or -1.
+int copy_from_init(const vt_machine *, int descriptor);
+
+// volumes.c
+/// Mounts the entries that are volumes. Returns false and sets `errno` if that fails.
+bool mount_volumes(vt_machine *, const vt_settings *);
+
 // isolation.c
 /// Decides which real user the programs of a new init process are. Returns false if the system does not allow it.
 bool map_users(pid_t init);
@@ -118,7 +129,15 @@ int64_t check_destination(const thread *, pointer name, socklen_t size);
 /// Runs a thread until it waits.
 void run_thread(thread *);
 
+// computing.c
+/// The watchdog has stopped a thread that makes no system calls. Returns whether the thread goes on.
+bool handle_computation(thread *);
+/// The thread runs again after that function has paused it. The pause does not count as clock reads.
+void resume_round(thread *);
+
 // run.c
+/// When the next timer or timeout is due.
+int64_t next_moment(const vt_machine *);
 void make_ready(thread *);
 void block(thread *, wait_kind, int64_t due);
 /// When a timeout of the thread's call ends. The first answer for a call counts. `duration` may be NEVER.
@@ -129,7 +148,7 @@ int64_t deadline_at(thread *, int clock, int64_t reading);
 #define AT_ONCE (-1)
 /// Returns `at_timeout` from `due` on, and `at_signal` after a signal. Otherwise the thread waits, and this returns WAITS.
 int64_t wait_for(thread *, wait_kind, int64_t due, int64_t at_timeout, int64_t at_signal);
-/// Counts a look at the clock or for input. Returns true if there were too many: the thread then waits for a millisecond.
+/// Counts a look for input. Returns true if there were too many: the thread then waits for a millisecond.
 bool looks_too_often(thread *, int weight);
 
 // spinning.c
@@ -288,8 +307,10 @@ bool is_wall_clock(int clock);
 int64_t uptime(const vt_machine *);
 /// The processor time that a clock shows; a null pointer for other clocks, and for those of threads that do not exist.
 const int64_t *processor_clock(const thread *, int clock);
+/// The machine's monotonic time as far as its programs have seen it.
+int64_t present(vt_machine *);
 /// When a wait of this duration ends.
-int64_t moment_after(const vt_machine *, int64_t duration);
+int64_t moment_after(vt_machine *, int64_t duration);
 /// These return a negative `errno` if the time is invalid.
 int64_t from_timespec(struct timespec);
 int64_t from_timeval(struct timeval);
@@ -309,8 +330,13 @@ int timeout_of_poll(const thread *, int milliseconds);
 // page.c
 /// Maps the clock page into a new program, and lets its vDSO jump there.
 void install_clock_page(thread *, pointer vdso);
+/// Makes the clock page of a thread current before it runs.
 void show_clock(const thread *);
-void note_wall_readings(vt_machine *);
+/// Takes over the reads that the current clock page has answered. It has to be called before that page is unmapped.
+void collect_clock_reads(vt_machine *);
+int64_t clock_lead(vt_machine *);
+/// Advances the clocks for a read that the host has answered.
+void count_clock_read(vt_machine *);
 bool is_in_clock_page(pointer);
 /// Room in each program for the arguments and results of calls that the host lets it make.
 #define ARGUMENT_ROOM (0x1ff000000000 + 1024)
@@ -391,6 +417,14 @@ int find_file(const thread *, int folder, const char *name, bool follows_links, 
 /// A Unix socket has just been bound to this path.
 void note_bound_socket(thread *, pointer path);
 
+// bytecode.c
+/// Whether the file is Python source with a directory for bytecode beside it.
+bool is_compiled_source(const thread *, int folder, const char *path);
+bool is_bytecode_directory(const char *name);
+/// These redirect a call to VT_BYTECODE_CACHE. They return NATIVE if it is about another file.
+int64_t open_bytecode(thread *, int folder, const char *path, int flags, mode_t);
+int64_t rename_bytecode(thread *, int old_folder, pointer old, int new_folder, pointer new);
+
 // status.c
 enum { ACCESSED = 1, MODIFIED = 2, CHANGED = 4, BORN = 8 };
 /// Sets these times of a file to the present.
@@ -420,6 +454,10 @@ void to_ipv6(uint32_t ip, void *bytes);
 int64_t finish_or_wait(thread *, const open_file *, int64_t result, int timeout, bool may_wait);
 
 // messages.c
+/// Whether an option of SOL_SOCKET asks for timestamps. Their control messages have the same number.
+bool is_timestamp(int option);
+/// The kernel has just delivered a message of a Unix socket, whose timestamp is the host's time.
+void replace_timestamp(const thread *, const transfer *);
 int64_t transfer_on_socket(thread *, const open_file *, const transfer *);
 
 // options.c

@@ -40,6 +40,10 @@
 /// For how long a machine has been up when the run starts, and when its first program starts after a loss of power.
 #define FIRST_UPTIME (1000 * SECOND)
 #define BOOT_TIME (10 * SECOND)
+/// The duration of one clock read. Runtimes such as .NET double a loop until it takes more than a microsecond.
+#define READ_TIME 1024
+/// A thread is preempted when clock reads have added up to this.
+#define TIME_SLICE MILLISECOND
 #define RELEASE "6.1.0"
 
 /// An address in the memory of a program.
@@ -162,6 +166,18 @@ typedef struct {
   bool keeps_rights;
 } credentials;
 
+/// Consecutive computations with clock reads in between; see computing.c.
+typedef struct {
+  /// `present` and `thread.busy_stops` during the current round.
+  int64_t clock;
+  uint64_t stops;
+  /// Real processor times.
+  int64_t start, length, previous_length;
+  /// The number of earlier rounds, each longer than the one before, and the number of rounds that were given virtual time.
+  unsigned rounds, charges;
+  bool has_unseen_rounds, is_charged, is_paused;
+} calibration;
+
 struct thread {
   vt_machine *machine;
   process *process;
@@ -216,6 +232,9 @@ struct thread {
   /// real processor time of its process when that first happened.
   uint64_t silent_stops, computing_stops;
   int64_t computing_since;
+  /// The monotonic clock at that moment.
+  int64_t computing_began;
+  calibration calibration;
   /// The number of the real processor to which it is bound, plus one.
   int processor;
 };
@@ -235,8 +254,6 @@ struct process {
   int pidfd;
   /// The machine's uptime at its start, the processor time of all its threads, and that of its children that have ended.
   int64_t started, processor_time, children_time;
-  /// Whether the clock page has the present time.
-  bool is_clock_shown;
   /// Whether a signal may be pending, and whether another process has sent it SIGKILL or SIGSTOP.
   bool has_signals, is_killed, is_stopped;
   /// Whether a signal for the whole process has been sent since one of its threads last had a turn.
@@ -276,7 +293,7 @@ struct vt_program {
   bool shuffles_threads, is_covered;
   /// With random threads, one call in 2^this is delayed.
   int delay_bits;
-  /// How often its threads may look at the clock or for input in vain before time passes.
+  /// How often its threads may look for input in vain before time passes.
   int most_looks;
   vt_status status;
   /// The monotonic clock when the host last refused one of its calls.
@@ -313,6 +330,8 @@ struct inode {
   struct timer *timer;
   /// Receives what is written, if this is the standard output or error of a program.
   buffer *output;
+  /// Whether it is a Unix socket whose messages may have timestamps.
+  bool has_timestamps;
   /// Readings of the wall clock. They are not valid before `touch`.
   bool has_times;
   int64_t accessed, modified, changed, born;
@@ -419,10 +438,15 @@ struct vt_machine {
   int64_t monotonic, wall;
   /// The reading of `monotonic` at which the uptime was 0; NEVER from a loss of power to the next turn.
   int64_t booted;
-  /// What programs read is later than `wall` by both of these. Machines differ in the first, because programs seed their random
-  /// numbers with the time, and servers that draw equal timeouts never elect a leader. The second is a microsecond for each
-  /// program that has been loaded at this moment, so that two commands in a row read different times.
-  int64_t wall_offset, wall_lead;
+  /// Added to the wall clock and to the uptime. Machines differ in both, because programs seed their random numbers with the time,
+  /// and servers that draw equal timeouts never elect a leader.
+  int64_t wall_offset, uptime_offset;
+  /// How far clock reads have moved the clocks ahead of `monotonic` and `wall`, and the lead at which the next reader is preempted.
+  /// `clock_lead` brings the former up to date.
+  int64_t lead, lead_limit;
+  /// The only process whose clock page is current, and whether it has run since the host read that page.
+  const process *clock_owner;
+  bool has_uncollected_reads;
   /// The wall clock at the first turn, and at the first one after the last start of a program; 0 until then.
   int64_t first_wall, launch_wall;
   /// The processor time of all processes, including those that have ended.
@@ -432,7 +456,7 @@ struct vt_machine {
   uint64_t turns, sync_count;
   /// Grows whenever something happens for which a thread may wait.
   uint64_t changes;
-  /// How often threads looked at the clock or for input in vain since one of them waited.
+  /// How often threads looked for input in vain since one of them waited.
   int looks;
   int patience;
   size_t most_threads, most_memory;
@@ -454,9 +478,9 @@ struct vt_machine {
   uint32_t ip;
   /// Of `interface_address`.
   buffer addresses;
-  bool is_container;
-  /// The device of the root, and arrays with those of the entries of three kinds.
-  dev_t disk_device;
+  bool is_container, has_cached_bytecode;
+  /// The devices of the root and of `vt_settings.volume_store`, and arrays with those of the entries of three kinds.
+  dev_t disk_device, volume_device;
   buffer temporary_devices, overlay_devices, shared_devices;
   /// The devices of pipes and sockets without a name, of `/proc` and of `/dev/pts`.
   dev_t pipe_device, socket_device, proc_device, terminal_device;

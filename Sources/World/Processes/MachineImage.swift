@@ -46,7 +46,7 @@ package struct MachineImage: Hashable, Sendable {
   private let hostView: HostView
   /// It takes the place of the installed software.
   package var container: ContainerFiles?
-  /// The real paths that `RunVolumes` has given to volumes, by their targets.
+  /// The paths of volumes in the store of `RunVolumes`, by their targets.
   package internal(set) var volumePaths: [String: String] = [:]
   package var runsTemplates = false
 
@@ -151,7 +151,7 @@ package struct MachineImage: Hashable, Sendable {
     [
       "/etc/hosts": "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
       "/etc/hostname": name + "\n",
-      "/etc/resolv.conf": container == nil ? "" : "nameserver 127.0.0.11\n",
+      "/etc/resolv.conf": "nameserver 127.0.0.11\n",
       "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\nprotocols: files\nservices: files\n",
       "/etc/passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::\(Self.workingFolder):/bin/sh\n",
       "/etc/group": "root:x:0:\nfaultline:x:1000:\n",
@@ -198,6 +198,7 @@ package struct MachineImage: Hashable, Sendable {
       add(VT_TEMPORARY, path)
     }
     add(VT_FOLDER, Self.assertionFolder)
+    add(VT_TEMPORARY, VT_BYTECODE_CACHE)
     if runsTemplates {
       let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionFolder)/sdk.jsonl"#
       add(VT_FILE, Self.quietProgram, "#!/bin/sh\n\(line)\n")

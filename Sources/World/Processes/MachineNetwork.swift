@@ -4,6 +4,11 @@ import FaultlineSockets
 
 /// Carries out the calls that the programs of an isolated machine make on their sockets.
 package final class MachineNetwork {
+  /// Programs reach the name server at port 53. As in Docker, it listens on another one, so that they can bind port 53 themselves.
+  package static let nameServer = (
+    shown: SocketAddress(ip: 0x7F00_000B, port: 53), bound: SocketAddress(ip: 0x7F00_000B, port: 61_053)
+  )
+
   package var stack: NetworkStack
   /// The last call that has failed because of the scenario, as words that follow "It had tried to".
   package var refusal: String?
@@ -82,8 +87,15 @@ package final class MachineNetwork {
 
 extension vt_socket_call {
   fileprivate var address: SocketAddress? {
-    get { has_address ? SocketAddress(ip: ip, port: port) : nil }
-    set { (has_address, ip, port) = (newValue != nil, newValue?.ip ?? 0, newValue?.port ?? 0) }
+    get {
+      guard has_address else { return nil }
+      let address = SocketAddress(ip: ip, port: port)
+      return address == MachineNetwork.nameServer.shown ? MachineNetwork.nameServer.bound : address
+    }
+    set {
+      let shown = newValue == MachineNetwork.nameServer.bound ? MachineNetwork.nameServer.shown : newValue
+      (has_address, ip, port) = (shown != nil, shown?.ip ?? 0, shown?.port ?? 0)
+    }
   }
 }
 

@@ -133,6 +133,8 @@ package final class NodeFolder {
     fileprivate let path: [Name]
     fileprivate let mode: mode_t
     fileprivate let content: SparseBytes
+    /// The modification time that programs see, in seconds since 1970; nil for the virtual time of the copy.
+    var modified: Int?
 
     fileprivate var text: String { String(decoding: Array(path.joined(separator: "/".utf8)), as: UTF8.self) }
   }
@@ -160,6 +162,11 @@ package final class NodeFolder {
     }
     removeFiles()
     for file in files { visit(file) { Self.make($1, in: $0, mode: file.mode.opened, file.content) } }
+    for file in files {
+      guard let seconds = file.modified else { continue }
+      let time = timespec(tv_sec: seconds, tv_nsec: 0)
+      visit(file) { utimensat($0, $1, [time, time], AT_SYMLINK_NOFOLLOW) }
+    }
     for file in files.reversed() where file.mode != file.mode.opened {
       visit(file) { fchmodat($0, $1, file.mode, 0) }
     }

@@ -4,8 +4,8 @@ import Foundation
 package final class RunFolder {
   private let path: String
 
-  package init(in place: String? = nil) {
-    let place = place ?? FileManager.default.temporaryDirectory.path
+  package init() {
+    let place = FileManager.default.temporaryDirectory.path
     Self.removeLeftovers(in: place)
     // The length is always the same, since the path is in the memory of each process, and moves what follows it.
     let process = String(10_000_000 + getpid()).dropFirst()

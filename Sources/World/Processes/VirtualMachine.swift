@@ -42,9 +42,11 @@ package final class VirtualMachine: HostedMachine {
   }
 
   /// A machine with its own files, name, user and sockets.
+  ///
+  /// - Parameter volumeStore: the machine that has the image's `volumePaths`.
   package init(
     _ image: MachineImage, _ network: MachineNetwork, limits: MachineLimits = .init(),
-    _ observer: MachineObserver = .init(), logsCalls: Bool = false
+    _ observer: MachineObserver = .init(), logsCalls: Bool = false, volumeStore: VirtualMachine? = nil
   ) throws {
     self.observer = observer
     self.network = network
@@ -53,7 +55,9 @@ package final class VirtualMachine: HostedMachine {
     let texts = CStrings()
     defer { extendLifetime(texts) }
     let entries = image.entries.map {
-      vt_entry(kind: $0.kind, path: texts.keep($0.path), content: texts.keep($0.content))
+      vt_entry(
+        kind: $0.kind, path: texts.keep($0.path), content: texts.keep($0.content),
+        is_volume: image.volumePaths["/" + $0.path] != nil)
     }
     machine = try entries.withUnsafeBufferPointer { entries in
       var settings = vt_settings()
@@ -66,6 +70,7 @@ package final class VirtualMachine: HostedMachine {
       settings.ip = network.stack.ip
       settings.entries = entries.baseAddress
       settings.entry_count = entries.count
+      settings.volume_store = volumeStore?.machine
       settings.is_container = image.container != nil
       return try Self.create(settings, folder: MachineImage.workingFolder, limits, observer, logsCalls: logsCalls)
     }
@@ -95,16 +100,17 @@ package final class VirtualMachine: HostedMachine {
 
   deinit { vt_destroy(machine) }
 
+  /// An isolated machine that is no part of a cluster.
+  static func withoutPeers(_ image: MachineImage = MachineImage(name: "n1", hosts: [], mounts: [])) throws
+    -> VirtualMachine
+  {
+    try VirtualMachine(image, MachineNetwork(NetworkStack(ip: 0x0A00_0001) { _ in false }))
+  }
+
   /// Why this system cannot run programs on virtual time; nil if it can.
   package static let obstacle = failure { try VirtualMachine(folder: "/") }
   /// The same for isolated machines.
-  package static let isolationObstacle =
-    obstacle
-    ?? failure {
-      try VirtualMachine(
-        MachineImage(name: "n1", hosts: [], mounts: []),
-        MachineNetwork(NetworkStack(ip: 0x0A00_0001) { _ in false }))
-    }
+  package static let isolationObstacle = obstacle ?? failure { try withoutPeers() }
 
   /// The same for machines with a container image.
   package static var overlayObstacle: String? {
@@ -112,7 +118,7 @@ package final class VirtualMachine: HostedMachine {
       ?? failure {
         var image = MachineImage(name: "n1", hosts: [], mounts: [])
         image.container = ContainerFiles(probing: "/usr/bin")
-        return try VirtualMachine(image, MachineNetwork(NetworkStack(ip: 0x0A00_0001) { _ in false }))
+        return try withoutPeers(image)
       }
   }
 

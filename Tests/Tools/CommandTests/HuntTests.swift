@@ -43,6 +43,18 @@ struct HuntTests {
     }
   }
 
+  @Test("It reports damaged rows, and rejects a directory that another hunt uses")
+  func storedRows() throws {
+    try Tool.within { folder in
+      let arguments = ["hunt", Tool.leaderCrash, "--runs", "2", "--out", "h"]
+      try Tool.run(arguments, in: folder)
+      try Tool.run(["-i", "1s/trial/trail/", "h/trials-1-of-1.jsonl"], in: folder, program: "/bin/sed")
+      #expect(try Tool.run(arguments, in: folder).text.contains("1 damaged row"))
+      let second = try Tool.run(["h/.lock-1-of-1", Tool.path] + arguments, in: folder, program: "/usr/bin/flock")
+      #expect(second.status == 74 && second.text.contains("another `hunt`"), "\(second.text)")
+    }
+  }
+
   @Test("The runs are the same on any number of cores, in parts, and if the hunt goes on later")
   func repeatable() throws {
     try Tool.within { folder in

@@ -31,11 +31,14 @@ struct MachineTests {
     let run = try ServerRun(
       """
       listener = create_server(('', 80))
+      print(os.getpid())
       os.system('ps -eo pid=,ppid=,stat=,comm=; pgrep -f node.py -o; ss -Hltnp; ip -br -4 address; hostname -I; cat /proc/1/cmdline; echo')
       """)
+    let pid = try #require(run.lines.first.flatMap { Int($0) })
     let expected = [
-      "1 0 Ss init", "2 1 Ss python3", "3 2 R sh", "4 3 R ps", "2",
-      #"LISTEN 0 128 0.0.0.0:80 0.0.0.0:* users:(("python3",pid=2,fd=3))"#, "lo UNKNOWN 127.0.0.1/8",
+      "\(pid)", "1 0 Ss init", "\(pid) 1 Ss python3", "\(pid + 1) \(pid) R sh", "\(pid + 2) \(pid + 1) R ps",
+      "\(pid)",
+      #"LISTEN 0 128 0.0.0.0:80 0.0.0.0:* users:(("python3",pid=\#(pid),fd=3))"#, "lo UNKNOWN 127.0.0.1/8",
       "eth0 UP 10.0.0.1/8", "10.0.0.1", "/sbin/init",
     ]
     #expect(run.lines.map { $0.split { $0 == " " || $0 < " " }.joined(separator: " ") } == expected)
@@ -88,7 +91,7 @@ struct MachineTests {
           os.wait(); events.poll(0.001)
       print("done")
       """
-    #expect(try ServerRun(program).log == ["0.525 n1 done"])
+    #expect(try ServerRun(program).log == ["0.527 n1 done"])
   }
 
   // MARK: What the user is told
@@ -111,7 +114,7 @@ struct MachineTests {
         #expect(isListed, "\(name)")
       }
       let logged = try Tool.run("run", "run.yaml", "--log", "--log-kind", "call", "--log-node", "n2", in: folder)
-      #expect(logged.output.contains(/1\.000.* n2 \[2 sh\] write\(1<\/data\/file>, "x\\n", 2\) = 2/))
+      #expect(logged.output.contains(/1\.000.* n2 \[\d+ sh\] write\(1<\/data\/file>, "x\\n", 2\) = 2/))
       #expect(!logged.output.contains("n1 ["))
       let digests = try [plain, logged].map { try #require($0.output.firstMatch(of: /digest +\w+/)).output }
       #expect(digests[0] == digests[1])

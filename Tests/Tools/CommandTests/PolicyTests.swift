@@ -74,6 +74,17 @@ struct PolicyTests {
       "\(answer.text)")
   }
 
+  @Test("A busy policy ends when Faultline is killed")
+  func orphan() throws {
+    try Tool.within { folder in
+      let lock = "import fcntl; held = open('\(folder)/lock', 'w'); fcntl.flock(held, fcntl.LOCK_EX)"
+      _ = try? run("\(lock); os.kill(os.getppid(), 9); time.sleep(60); open('\(folder)/survived', 'w')")
+      try #require(FileManager.default.fileExists(atPath: "\(folder)/lock"))
+      try Tool.run(["\(folder)/lock", "true"], program: "/usr/bin/flock")
+      #expect(!FileManager.default.fileExists(atPath: "\(folder)/survived"))
+    }
+  }
+
   @Test("A planner that uses the machine's randomness does not repeat")
   func unrepeatable() throws {
     #expect(

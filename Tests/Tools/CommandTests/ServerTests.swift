@@ -135,14 +135,14 @@ struct ServerTests {
   func facts() throws {
     let run = try ServerRun(
       """
-      print(os.getpid(), os.getuid(), os.getcwd(), os.cpu_count(), os.uname().release, os.statvfs("/usr").f_bavail)
+      print(os.getppid(), os.getuid(), os.getcwd(), os.cpu_count(), os.uname().release, os.statvfs("/usr").f_bavail)
       print(open("/proc/self/statm").read().split()[1], open("/proc/meminfo").read().split()[4], os.path.exists("/home"))
       sleep(5); open("f", "w").write("x"); sleep(5)
       print(int(os.stat("f").st_mtime), int(os.stat("/scenario/node.py").st_mtime))
       print(attempt(open, "/scenario/new", "w"), os.stat("f").st_dev == os.stat("/dev/shm").st_dev)
       """)
     #expect(
-      run.lines == ["2 1000 /data 1 6.1.0 8388608", "16384 4194304 False", "946684805 946684800", "EROFS False"])
+      run.lines == ["1 1000 /data 1 6.1.0 8388608", "16384 4194304 False", "946684805 946684800", "EROFS False"])
   }
 
   @Test("A sync covers its own file, however the file was changed, and no other file")

@@ -168,6 +168,13 @@ struct HostedProcessTests {
     #expect(tool.machine.run(monotonic: tool.now, wall: tool.now).doubt == doubt)
   }
 
+  @Test("A computing thread does not wait for another thread's distant timer")
+  func distantTimer() throws {
+    let tool = try Tool(patience: 3)
+    #expect(tool("sleeper") == "started")
+    #expect(tool("compute").hasPrefix("used much processor time") && tool.now == 0)
+  }
+
   @Test("A counter of a loop is the same in each run if the loop never reads it, and is left alone otherwise")
   func counters() throws {
     let rounds = try #require(Int(Tool(patience: 5)("statistics")))

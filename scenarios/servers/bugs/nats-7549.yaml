@@ -1,7 +1,7 @@
 name: nats-7549
 extends: ../hunts/nats.yaml
 description: A flipped bit at one server of three loses acknowledged writes.
-seed: 4
+seed: 9
 workload.mix: {put: 100%}
 workload.keys: 100
 workload.stop: 8s

@@ -1,10 +1,10 @@
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineSockets
 
 /// Answers queries for the addresses of the hosts (RFC 1035, section 4.1), where a container of Docker has its name server. Programs
 /// such as nginx and dig do not read `/etc/hosts`.
 final class NameServer: HostTask {
-  private static let address = SocketAddress(ip: 0x7F00_000B, port: 53)
   private static let headerSize = 12
 
   private var socket: Int?
@@ -31,7 +31,7 @@ final class NameServer: HostTask {
     options.reusesAddress = true
     let socket = stack.open(isStream: false)
     stack.configure(socket, options)
-    try stack.bind(socket, to: Self.address)
+    try stack.bind(socket, to: MachineNetwork.nameServer.bound)
     return socket
   }
 

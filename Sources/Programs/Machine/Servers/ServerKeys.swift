@@ -109,6 +109,10 @@ extension ServerSettings.Program {
         "Whether all seeds share the files of the first `setup`, which then runs once and with a seed of its own."
       ).written { $0.reusesSetup }
       Key(
+        "start_spread", \.startSpread, .duration(.zero ... .seconds(3_600)),
+        "The longest delay of a node's first start. The seed chooses one for each node."
+      ).written { $0.startSpread != .zero }
+      Key(
         "processes", \.processes, placeholders.commands,
         "Further processes that start and stop with the server, by name: `{exporter: redis_exporter}`."
       ).written { !$0.processes.isEmpty }.otherwise("none")

@@ -73,6 +73,7 @@ final class ServerNode: HostRole {
   /// Why the server is not ready; nil if it is.
   func obstacle(on host: MachineHost) -> String? {
     guard service(on: host) == .starting else { return nil }
+    if phase == .new { return "`start_spread` still delayed the start" }
     guard phase == .running else { return "the setup command was still running" }
     if let awaitedPort { return "nothing listened on port \(awaitedPort)" }
     if awaitedLine != nil { return "no line matched \(quoted(settings.readiness?.line ?? ""))" }
@@ -111,6 +112,7 @@ final class ServerNode: HostRole {
     deadline = .never
     if let stop = host.faults.stop { begin(stop, on: host) }
     if phase == .new, host.hasFinished { phase = .finished }
+    if phase == .new, host.clock < earliestStart(on: host) { return deadline = earliestStart(on: host) }
     if phase == .new { try host.isSetUp ? startServer(on: host) : setUp(host) }
     if phase == .settingUp { try followKeptSetup(on: host) }
     for place in processes.indices.reversed() { try follow(place, on: host) }
@@ -178,6 +180,11 @@ final class ServerNode: HostRole {
   }
 
   // MARK: Starting
+
+  private func earliestStart(on host: MachineHost) -> Instant {
+    guard !host.hasEverBeenSetUp, let first = host.firstStart else { return host.clock }
+    return first + Nanoseconds(Int64(host.seed % UInt64(settings.startSpread.count + 1)))
+  }
 
   /// Writes the files that the disk does not have yet, or has from another variant. What the server itself has changed in
   /// the others stays.

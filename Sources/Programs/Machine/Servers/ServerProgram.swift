@@ -41,6 +41,7 @@ extension ServerSettings {
     var command: ServerCommand?
     var setup: ServerCommand?
     var reusesSetup = false
+    var startSpread = Nanoseconds.zero
     var processes: [String: ServerCommand] = [:]
     var files: [String: String] = [:]
     var environment: [String: String] = [:]
@@ -101,12 +102,11 @@ extension ServerSettings {
       return program
     }
 
-    /// New tasks that take metrics and traces, and resolve names. A client has the settings of its servers, but nothing to scrape.
+    /// New tasks that take metrics and traces. A client has the settings of its servers, but nothing to scrape.
     func listeners(isClient: Bool) -> [any HostTask] {
       var tasks: [any HostTask] = []
       if let metrics, !isClient { tasks.append(Scraper(metrics)) }
       if exportsTraces { tasks.append(TraceReceiver()) }
-      if container.source != nil { tasks.append(NameServer()) }
       return tasks
     }
 

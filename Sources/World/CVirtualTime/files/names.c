@@ -135,7 +135,8 @@ static int64_t create(thread *self, file_name file) {
   find_entry(self, file, &new);
   int64_t result = perform_creation(self, &new);
   if (!result) note_new_file(self, &new);
-  return result;
+  // Python then goes on to write its bytecode, which `open_bytecode` redirects.
+  return result == -EROFS && is_bytecode_directory(new.name) ? 0 : result;
 }
 
 static int64_t add_link(thread *self, file_name file) {
@@ -161,6 +162,8 @@ static int64_t remove_name(thread *self, file_name file) {
 }
 
 static int64_t change_name(thread *self, file_name from, file_name to, bool exchanges) {
+  int64_t redirected = exchanges ? NATIVE : rename_bytecode(self, from.folder, from.path, to.folder, to.path);
+  if (redirected != NATIVE) return redirected;
   entry old, new;
   find_entry(self, from, &old);
   find_entry(self, to, &new);
@@ -358,6 +361,8 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   vt_machine *machine = self->machine;
   char name[PATH_MAX];
   int64_t error = read_path(self, file.path, name);
+  int64_t redirected = error ? NATIVE : open_bytecode(self, file.folder, name, flags, mode);
+  if (redirected != NATIVE) return redirected;
   if (!error && is_library(machine, name)) {
     return perform_on_file(self, SYS_openat, (uint64_t[6]){file.folder, file.path, (unsigned)flags, mode}, 1);
   }

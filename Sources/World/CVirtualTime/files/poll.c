@@ -82,7 +82,7 @@ static timing in_milliseconds(int place, int timeout, int mask_place) {
 static void write_time_left(thread *self, timing timing) {
   pointer to = self->call.arguments[timing.timeout_place];
   if (timing.form < REMAINING_TIMESPEC || !to || self->call.deadline == NEVER) return;
-  struct timespec left = to_timespec(MIN(MAX(self->call.deadline - self->machine->monotonic, 0), timing.duration));
+  struct timespec left = to_timespec(MIN(MAX(self->call.deadline - present(self->machine), 0), timing.duration));
   if (timing.form == REMAINING_TIMEVAL) left.tv_nsec /= 1000;
   write_memory(self, to, &left, sizeof left);
 }

@@ -48,16 +48,29 @@ dev_t shown_device(const vt_machine *machine, dev_t device) {
 
 // MARK: The status of a file
 
-/// Whether a call is about a file of an installed package. Such files have the same times everywhere, and Python and Java
-/// compare these with the times in their caches.
-static bool is_installed(const thread *self, int folder, pointer path) {
-  char name[PATH_MAX];
-  if (!path || read_path(self, path, name) || *name != '/') {
-    SCOPED_DESCRIPTOR copy = copy_descriptor(self, folder);
-    path_of(copy, name);
-  }
+/// The files of installed packages have the same times everywhere.
+static bool is_installed(const char *name) {
   // The others are links into the first.
   return !strncmp(name, "/usr/", 5) || !strncmp(name, "/bin/", 5) || !strncmp(name, "/sbin/", 6) || !strncmp(name, "/lib", 4);
+}
+
+/// Whether programs see the real modification time of a regular file. Python and Java compare it with the time in their caches.
+static bool keeps_real_time(const thread *self, const inode *file, const struct stat *status, int folder, pointer path) {
+  const vt_machine *machine = self->machine;
+  if (file->changes || !status->st_nlink || file->device == machine->proc_device) return false;
+  if (has_device(&machine->overlay_devices, file->device)) return true;
+  if (is_own_device(machine, file->device) || file->device == machine->volume_device) {
+    // The library's caller marks a copy that keeps the time of its original by setting whole seconds.
+    return !status->st_mtim.tv_nsec && status->st_ctim.tv_nsec;
+  }
+  char name[PATH_MAX] = "", base[PATH_MAX] = "";
+  if (path && read_path(self, path, name)) return false;
+  if (*name != '/') {
+    SCOPED_DESCRIPTOR copy = copy_descriptor(self, folder);
+    path_of(copy, base);
+  }
+  if (!machine->is_container && is_installed(*name == '/' ? name : base)) return true;
+  return is_compiled_source(self, folder, *name ? name : base);
 }
 
 /// Returns the time at which the file was created.
@@ -70,7 +83,7 @@ static struct timespec hide_machine(const thread *self, struct stat *status, int
   touch(machine, file, 0);
   struct timespec born = to_timespec(file->born);
   bool is_of_image = has_device(&machine->overlay_devices, device) && !file->changes;
-  if (is_mounted && S_ISREG(status->st_mode) && (machine->is_container ? is_of_image : is_installed(self, folder, path))) {
+  if (S_ISREG(status->st_mode) && keeps_real_time(self, file, status, folder, path)) {
     born = status->st_atim = status->st_ctim = status->st_mtim;
   } else {
     status->st_atim = to_timespec(file->accessed);

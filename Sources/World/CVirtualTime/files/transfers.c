@@ -197,7 +197,12 @@ int64_t transfer_bytes(thread *self, int descriptor, transfer *transfer) {
   if (transfer->is_message && !S_ISSOCK(file.status.st_mode)) return -ENOTSOCK;
   if (file.inode->timer) return read_timer(self, &file, transfer);
   if (is_real_pipe(self->machine, &file.status)) return -EACCES;
-  return transfer->writes ? write_file(self, &file, transfer) : read_file(self, &file, transfer);
+  if (transfer->writes) return write_file(self, &file, transfer);
+  int64_t result = read_file(self, &file, transfer);
+  if (!file.inode->has_timestamps || !transfer->control) return result;
+  if (result == NATIVE) result = perform(self);
+  if (result >= 0) replace_timestamp(self, transfer);
+  return result;
 }
 
 static int64_t transfer_one(thread *self, int descriptor, pointer bytes, size_t count, transfer transfer) {

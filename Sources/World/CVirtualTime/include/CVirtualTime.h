@@ -225,10 +225,12 @@ typedef enum {
   VT_LIBRARY,
   /// A real folder of a container image. What programs change in it stays in memory.
   VT_OVERLAY,
-  /// A real folder that programs can change, and that other machines have too. It belongs to the disk.
+  /// A volume that programs can change, and that other machines have too. It belongs to the disk.
   VT_SHARED,
 } vt_entry_kind;
 #define VT_LIBRARY_PATH "/.libvoidstar.so"
+/// A VT_TEMPORARY for the bytecode that Python cannot write beside a read-only source file.
+#define VT_BYTECODE_CACHE "/dev/.pycache"
 /// The real user and group of the programs if the host is root.
 #define VT_NOBODY 65534
 /// The beginning of the approximation for a sync in a VT_OVERLAY.
@@ -241,6 +243,8 @@ typedef struct {
   const char *path;
   /// The text of a file, the target of a link, or the real path that is mounted.
   const char *content;
+  /// Whether a VT_MOUNT or VT_SHARED has its path on `vt_settings.volume_store` instead. No other entry can be below it.
+  bool is_volume;
 } vt_entry;
 
 /// `VT_ACCESS_READ` is any lookup of a path, whether or not it succeeds.
@@ -272,6 +276,8 @@ typedef struct {
   uint32_t ip;
   const vt_entry *entries;
   size_t entry_count;
+  /// The isolated machine whose disk has the volumes; may be a null pointer if no entry is one.
+  vt_machine *volume_store;
   /// Whether programs seem to be the users that their commands name, and can change them as root.
   bool is_container;
 } vt_settings;
@@ -301,8 +307,8 @@ void vt_destroy(vt_machine *machine);
 /// The caller finds the files of the machine in `/proc/PID/root`.
 int vt_pid(const vt_machine *machine);
 
-/// Runs the programs until all threads wait. Both times are in nanoseconds, and stand still meanwhile. `monotonic` must not
-/// decrease; `wall` counts from 1970.
+/// Runs the programs until all threads wait. Both times are in nanoseconds, and only clock reads advance them meanwhile.
+/// `monotonic` must not decrease; `wall` counts from 1970.
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall);
 
 /// Makes `vt_run` return early on all machines, now and later, so that the caller can end them. What programs have done since

@@ -7,8 +7,6 @@
 
 /// The processor time of one system call.
 #define CALL_TIME 1000
-/// After this much real processor time without a system call, the other threads of a process get a turn.
-#define LONGEST_TURN (2 * SECOND)
 /// The stops without a system call after which a thread counts as hanging.
 #define MOST_SILENT_STOPS 2000000
 
@@ -20,6 +18,7 @@ static void handle_exit_event(thread *self) {
   process *process = self->process;
   unsigned long status = 0;
   log_result(self, GONE);
+  collect_clock_reads(machine);
   trace(PTRACE_GETEVENTMSG, self->tid, 0, &status);
   if (WIFSIGNALED((int)status)) report_crash(self, WTERMSIG((int)status));
   // The host reaches the descriptors of a process through its first thread, which therefore has to end last.
@@ -65,24 +64,6 @@ static bool handle_birth(thread *creator, int event) {
 
 static bool end_for_limit(thread *self, vt_condition condition) {
   end_program(self->machine, self->process->program, condition, (int)self->call.number);
-  return false;
-}
-
-/// The watchdog has stopped a thread that makes no system calls. Returns whether the thread goes on.
-static bool handle_computation(thread *self) {
-  vt_machine *machine = self->machine;
-  int64_t time = real_processor_time(self->process->pid);
-  if (!self->computing_stops++) self->computing_since = time;
-  // The search for a loop takes time, and is repeated ever more rarely.
-  if (!(self->computing_stops & (self->computing_stops - 1)) && waits_in_loop(self)) return false;
-  if (self->missed_stop) return true;
-  if (time - self->computing_since >= machine->patience * SECOND) return end_for_limit(self, VT_COMPUTED);
-  if (time - self->computing_since < LONGEST_TURN || is_alone(self)) return true;
-  // It may wait for another thread in a loop that counts. The others run first, and no seed decides how far it has come.
-  machine->state.doubt = VT_INTERRUPTED;
-  int64_t due = machine->monotonic + MILLISECOND, next = NEVER;
-  for (size_t place = 0; place < machine->thread_count; place++) next = MIN(next, machine->threads[place]->due);
-  block(self, NAP, next != NEVER && next > due ? next + 1 : due);
   return false;
 }
 
@@ -199,7 +180,7 @@ static bool handle_stop(thread *self, int status) {
 }
 
 void run_thread(thread *self) {
-  show_clock(self);
+  if (self->calibration.is_paused) resume_round(self);
   if (self->loop_length && stays_in_loop(self)) return;
   if (self->call.is_pending && !handle_call(self)) return;
   vt_machine *machine = self->machine;
@@ -208,6 +189,7 @@ void run_thread(thread *self) {
     int status = self->missed_stop, signal = self->signal;
     self->missed_stop = self->signal = 0;
     if (!status && self->finding <= COMPUTING) {
+      show_clock(self);
       share_processor(self);
       status = resume(self, self->logged_call ? PTRACE_SYSCALL : PTRACE_CONT, signal);
     }

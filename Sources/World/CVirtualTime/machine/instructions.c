@@ -272,6 +272,7 @@ bool emulate_instruction(thread *self, int signal, bool *reads_time) {
   } else if (!memcmp(code, "\x0F\x31", 2) || is_rdtscp) {
     // Two readings are never equal.
     uint64_t reading = read_clock(self, CLOCK_MONOTONIC) + self->process->program->timestamps++;
+    count_clock_read(self->machine);
     registers.rip += is_rdtscp ? 3 : 2;
     registers.rax = (uint32_t)reading;
     registers.rdx = reading >> 32;

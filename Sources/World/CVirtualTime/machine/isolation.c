@@ -58,6 +58,8 @@ static bool mount_overlay(const char *source, const char *target) {
 }
 
 static bool add_entry(const vt_entry *entry) {
+  // `mount_volumes` does the rest.
+  if (entry->is_volume) return !mkdir(entry->path, 0755);
   switch (entry->kind) {
   case VT_FOLDER: return !mkdir(entry->path, 0755);
   case VT_LINK: return !symlink(entry->content, entry->path);

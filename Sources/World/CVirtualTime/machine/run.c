@@ -85,6 +85,7 @@ static thread *next_ready_thread(vt_machine *machine) {
 static bool end_killed_process(vt_machine *machine) {
   for (process *process = machine->processes; process; process = process->next) {
     if (!process->is_killed) continue;
+    collect_clock_reads(machine);
     kill(process->pid, SIGKILL);
     end_process(machine, process, 0, SIGKILL);
     return true;
@@ -121,7 +122,7 @@ static bool wake_first(vt_machine *machine, bool (*passes)(thread *)) {
   return first;
 }
 
-static int64_t next_moment(const vt_machine *machine) {
+int64_t next_moment(const vt_machine *machine) {
   int64_t next = next_timer(machine);
   for (size_t place = 0; place < machine->thread_count; place++) next = MIN(next, machine->threads[place]->due);
   return next;
@@ -129,7 +130,6 @@ static int64_t next_moment(const vt_machine *machine) {
 
 static void set_clocks(vt_machine *machine, int64_t monotonic, int64_t wall) {
   int64_t elapsed = monotonic - machine->monotonic, jump = machine->first_wall ? wall - machine->wall - elapsed : 0;
-  for (process *process = machine->processes; process; process = process->next) process->is_clock_shown = false;
   for (size_t place = 0; place < machine->thread_count; place++) {
     thread *each = machine->threads[place];
     if (each->waits == SPIN) use_processor(each, elapsed);
@@ -140,7 +140,9 @@ static void set_clocks(vt_machine *machine, int64_t monotonic, int64_t wall) {
   machine->monotonic = monotonic;
   machine->wall = wall;
   if (machine->booted == NEVER) machine->booted = monotonic - BOOT_TIME;
-  machine->wall_lead = MAX(machine->wall_lead - elapsed, 0);
+  machine->lead = MAX(machine->lead - elapsed, 0);
+  // Under a frozen clock the lead never shrinks, and a preempted thread would not run again.
+  machine->lead_limit = TIME_SLICE + (elapsed ? 0 : machine->lead);
   if (!machine->first_wall) machine->first_wall = wall;
   if (!machine->launch_wall) machine->launch_wall = wall;
 }
@@ -171,7 +173,8 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   }
   allow_rdtsc();
   close_sockets(machine);
-  note_wall_readings(machine);
+  collect_clock_reads(machine);
+  machine->clock_owner = NULL;
   machine->state.next = turns < MOST_TURNS ? next_moment(machine) : monotonic + SECOND / 100000;
   if (machine->is_halted) machine->state.next = monotonic;
   machine->state.is_halted = machine->is_halted;

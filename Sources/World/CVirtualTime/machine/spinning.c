@@ -49,6 +49,7 @@ static bool step(thread *self, registers *now) {
   long code = ptrace(PTRACE_PEEKTEXT, self->tid, now->rip, 0);
   const int syscall = 0x050F, interrupt = 0xCD, breakpoint = 0xCC;
   if ((code & 0xFFFF) == syscall || (code & 0xFF) == interrupt || (code & 0xFF) == breakpoint) return false;
+  show_clock(self);
   int status = resume(self, PTRACE_SINGLESTEP, 0);
   if (status != W_STOPCODE(SIGTRAP)) {
     self->missed_stop = status ? status : -1;

@@ -3,7 +3,9 @@
 
 #include "../host.h"
 #if IS_SUPPORTED
+#include <linux/capability.h>
 #include <linux/filter.h>
+#include <linux/openat2.h>
 #include <linux/seccomp.h>
 #include <sched.h>
 #include <search.h>
@@ -21,7 +23,10 @@ struct launch {
   bool has_random_addresses;
   /// Set by the host once it has mapped the users of the new namespace.
   _Atomic bool has_users;
-  enum { START_PROGRAM, REAP_ORPHANS, REMOVE_SYSTEM_V_OBJECTS, MEASURE_SEGMENTS, SEND_SIGNAL } task;
+  enum { START_PROGRAM, REAP_ORPHANS, REMOVE_SYSTEM_V_OBJECTS, MEASURE_SEGMENTS, SEND_SIGNAL, CALL_FUNCTION } task;
+  /// Its argument is in `texts`.
+  init_function function;
+  int result;
   pid_t receiver;
   int signal;
   struct shm_info segments;
@@ -71,6 +76,27 @@ static void remove_system_v_objects(void) {
   }
 }
 
+/// The capabilities are effective only meanwhile, because new programs would have them until they are loaded.
+static int call_with_capabilities(init_function function, const char *argument) {
+  struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
+  struct __user_cap_data_struct usual[_LINUX_CAPABILITY_U32S_3], raised[_LINUX_CAPABILITY_U32S_3];
+  if (syscall(SYS_capget, &header, usual)) return -errno;
+  for (size_t word = 0; word < COUNT(usual); word++) {
+    raised[word] = usual[word];
+    raised[word].effective = usual[word].permitted;
+  }
+  if (syscall(SYS_capset, &header, raised)) return -errno;
+  int result = function(argument);
+  if (result < 0) result = -errno;
+  if (syscall(SYS_capset, &header, usual)) _exit(errno);
+  return result;
+}
+
+static int set_last_pid(const char *number) {
+  SCOPED_DESCRIPTOR file = open("/proc/sys/kernel/ns_last_pid", O_WRONLY | O_CLOEXEC);
+  return file < 0 ? -1 : (int)write(file, number, strlen(number));
+}
+
 static void do_task(struct launch *launch) {
   switch (launch->task) {
   case START_PROGRAM:
@@ -81,6 +107,7 @@ static void do_task(struct launch *launch) {
     break;
   case REMOVE_SYSTEM_V_OBJECTS: remove_system_v_objects(); break;
   case SEND_SIGNAL: syscall(SYS_kill, launch->receiver, launch->signal); break;
+  case CALL_FUNCTION: launch->result = call_with_capabilities(launch->function, launch->texts); break;
   case MEASURE_SEGMENTS: syscall(SYS_shmctl, 0, SHM_INFO, &launch->segments);
   }
 }
@@ -142,6 +169,21 @@ static int continue_init(const vt_machine *machine) {
   }
 }
 
+int call_in_init(vt_machine *machine, init_function function, const char *argument) {
+  struct launch *launch = machine->launch;
+  launch->task = CALL_FUNCTION;
+  launch->function = function;
+  snprintf(launch->texts, sizeof launch->texts, "%s", argument);
+  continue_init(machine);
+  if (launch->result < 0) errno = -launch->result;
+  return MAX(launch->result, -1);
+}
+
+int copy_from_init(const vt_machine *machine, int descriptor) {
+  SCOPED_DESCRIPTOR pidfd = descriptor < 0 ? -1 : (int)syscall(SYS_pidfd_open, machine->init, 0);
+  return pidfd < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, pidfd, descriptor, 0);
+}
+
 void reap_orphans(vt_machine *machine) {
   machine->launch->task = REAP_ORPHANS;
   continue_init(machine);
@@ -201,9 +243,21 @@ static bool connect_to_init(vt_machine *machine) {
   char path[32];
   snprintf(path, sizeof path, "/proc/%d/root", machine->init);
   machine->root = open(path, O_PATH | O_CLOEXEC);
-  SCOPED_DESCRIPTOR pidfd = (int)syscall(SYS_pidfd_open, machine->init, 0);
-  if (pidfd >= 0) machine->listener = (int)syscall(SYS_pidfd_getfd, pidfd, 0, 0);
+  machine->listener = copy_from_init(machine, 0);
   return machine->root >= 0 && machine->listener >= 0;
+}
+
+/// Tries the calls with which the host serves programs. If a sandbox denied one later, its error would look like a bad argument of
+/// the program. Returns the one that has failed, or a null pointer.
+static const char *find_denied_call(const vt_machine *machine) {
+  char byte;
+  struct iovec here = {&byte, 1}, there = {machine->launch->texts, 1};
+  if (process_vm_readv(machine->init, &here, 1, &there, 1, 0) != 1) return "process_vm_readv";
+  if (process_vm_writev(machine->init, &here, 1, &there, 1, 0) != 1) return "process_vm_writev";
+  if (syscall(SYS_tgkill, machine->init, machine->init, 0)) return "tgkill";
+  struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
+  SCOPED_DESCRIPTOR root = (int)syscall(SYS_openat2, machine->root, "/", &how, sizeof how);
+  return root < 0 ? "openat2" : NULL;
 }
 
 static void prepare_host(void) {
@@ -264,11 +318,12 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
       | PTRACE_O_TRACEEXEC | PTRACE_O_TRACEEXIT | PTRACE_O_TRACESECCOMP | PTRACE_O_EXITKILL;
     trace(PTRACE_SETOPTIONS, pid, 0, (void *)options);
     if (machine->launch->has_random_addresses) machine->state.doubt = VT_RANDOM_ADDRESSES;
-    if (connect_to_init(machine)) {
+    *step = connect_to_init(machine) ? find_denied_call(machine) : "pidfd_getfd";
+    if (!*step && !mount_volumes(machine, settings)) *step = "mounting a volume";
+    if (!*step) {
       if (machine->network) find_devices(machine, settings);
       return machine;
     }
-    *step = "pidfd_getfd";
   }
   int error = errno;
   vt_destroy(machine);
@@ -353,7 +408,20 @@ static int await_image(thread *self, bool has_no_input) {
   }
 }
 
+/// Gives an isolated machine its own uptime and process IDs, with which programs seed their random numbers. Returns false if the
+/// system does not allow the latter.
+static bool individualize(vt_machine *machine, uint64_t seed) {
+  // Nearby addresses never get the same first ID. All are far below 32,768, where the IDs of some hosts wrap around.
+  const unsigned lowest = 1000, blocks = 128, block_size = 61;
+  char number[16];
+  snprintf(number, sizeof number, "%lu", lowest + seed % blocks * block_size + machine->ip % block_size);
+  machine->uptime_offset = (int64_t)(seed / blocks % (SECOND / 2));
+  return call_in_init(machine, set_last_pid, number) >= 0;
+}
+
 vt_program *vt_start(vt_machine *machine, const vt_command *command) {
+  bool has_default_pids = false;
+  if (machine->network && !machine->last_shown_tid) has_default_pids = !individualize(machine, command->seed);
   if (!share(machine->launch, command)) {
     errno = E2BIG;
     return NULL;
@@ -392,6 +460,7 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
     vt_end(machine, program);
   } else {
     prepare_image(first);
+    if (has_default_pids) note_approximation(first, "All nodes have the same process IDs, because ns_last_pid cannot be written.");
   }
   errno = error;
   return error ? NULL : program;

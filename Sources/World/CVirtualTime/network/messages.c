@@ -138,6 +138,27 @@ static void add_control(control *control, int level, int option, int type, const
   memcpy(CMSG_DATA(header), data, header->cmsg_len - CMSG_LEN(0));
 }
 
+static void note_timestamp(const thread *self) {
+  self->machine->state.reads_wall = true;
+  note_approximation(self, "The timestamp of a datagram is the time at which it is read.");
+}
+
+static bool has_nanoseconds(int option) { return option == SO_TIMESTAMPNS_OLD || option == SO_TIMESTAMPNS_NEW; }
+bool is_timestamp(int option) { return option == SO_TIMESTAMP_OLD || option == SO_TIMESTAMP_NEW || has_nanoseconds(option); }
+
+void replace_timestamp(const thread *self, const transfer *transfer) {
+  struct msghdr message;
+  struct cmsghdr first;
+  if (!read_memory(self, transfer->header, &message, sizeof message) || message.msg_controllen < sizeof first) return;
+  // Linux puts the timestamp before credentials and descriptors.
+  if (!read_memory(self, transfer->control, &first, sizeof first)) return;
+  if (first.cmsg_level != SOL_SOCKET || !is_timestamp(first.cmsg_type)) return;
+  struct timespec time = to_timespec(read_clock(self, CLOCK_REALTIME));
+  if (!has_nanoseconds(first.cmsg_type)) time.tv_nsec /= 1000;
+  write_memory(self, transfer->control + CMSG_LEN(0), &time, MIN(first.cmsg_len - CMSG_LEN(0), sizeof time));
+  note_timestamp(self);
+}
+
 static void describe_datagram(thread *self, const vt_socket_call *call, control *control) {
   const virtual_socket *socket = control->socket;
   int64_t now = read_clock(self, CLOCK_REALTIME);
@@ -145,7 +166,7 @@ static void describe_datagram(thread *self, const vt_socket_call *call, control 
   struct timespec nanoseconds = to_timespec(now);
   add_control(control, SOL_SOCKET, SO_TIMESTAMP, SCM_TIMESTAMP, &microseconds, sizeof microseconds);
   add_control(control, SOL_SOCKET, SO_TIMESTAMPNS, SCM_TIMESTAMPNS, &nanoseconds, sizeof nanoseconds);
-  if (control->bytes.count) note_approximation(self, "The timestamp of a datagram is the time at which it is read.");
+  if (control->bytes.count) note_timestamp(self);
   bool is_ipv6 = call->local_ip == VT_IPV6_LOOPBACK;
   int interface = is_ipv6 || call->local_ip >> 24 == 127 ? LOOPBACK_INDEX : ETHERNET_INDEX;
   int time_to_live = call->time_to_live, type_of_service = call->type_of_service;

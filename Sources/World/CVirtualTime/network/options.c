@@ -19,6 +19,7 @@ typedef struct {
 } option;
 
 #define NUMBER(level, name, value) {level, name, sizeof(int), {value}}
+static const option zero = NUMBER(0, 0, 0);
 /// The defaults of Linux that are not the integer 0.
 static const option defaults[] = {
   NUMBER(SOL_SOCKET, SO_SNDBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVLOWAT, 1),
@@ -39,7 +40,6 @@ static const option *find_option(const option *options, size_t count, int level,
 }
 
 static const option *value_of(const virtual_socket *socket, int level, int name) {
-  static const option zero = NUMBER(0, 0, 0);
   return find_option(ELEMENTS(option, socket->options), ELEMENT_COUNT(option, socket->options), level, name)
     ?: find_option(defaults, COUNT(defaults), level, name) ?: &zero;
 }
@@ -69,10 +69,12 @@ void pass_options(vt_machine *machine, const virtual_socket *socket) {
   ask_network(machine, socket, VT_CONFIGURE, &(vt_socket_call){.options = options});
 }
 
+static bool is_timestamping(int name) { return name == SO_TIMESTAMPING_OLD || name == SO_TIMESTAMPING_NEW; }
+
 static bool is_supported(const virtual_socket *socket, int level, int name) {
   if (name < 0 || name > 127) return false;
   switch (level) {
-  case SOL_SOCKET: return name != SO_ZEROCOPY && name != SO_TIMESTAMPING;
+  case SOL_SOCKET: return name != SO_ZEROCOPY && !is_timestamping(name);
   case SOL_NETLINK: return socket->family == AF_NETLINK;
   case SOL_PACKET: return socket->family == AF_PACKET;
   case IPPROTO_IP: return socket->family == AF_INET || socket->family == AF_INET6;
@@ -82,29 +84,67 @@ static bool is_supported(const virtual_socket *socket, int level, int name) {
   }
 }
 
-/// Names the options that would change what a program sees, and are only stored.
-static void note_ignored(const thread *self, const option *new) {
-  static const struct {
-    int level, name;
-    const char *word;
-  } ignored[] = {
-    {SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF"},
-    {SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF"},
-    {SOL_SOCKET, SO_RCVLOWAT, "SO_RCVLOWAT"},
-    {SOL_SOCKET, SO_ATTACH_FILTER, "SO_ATTACH_FILTER"},
-    {SOL_SOCKET, SO_BINDTODEVICE, "SO_BINDTODEVICE"},
-    {IPPROTO_TCP, TCP_CORK, "TCP_CORK"},
-    {IPPROTO_TCP, TCP_DEFER_ACCEPT, "TCP_DEFER_ACCEPT"},
-    {IPPROTO_TCP, TCP_SYNCNT, "TCP_SYNCNT"},
-    {IPPROTO_TCP, TCP_NOTSENT_LOWAT, "TCP_NOTSENT_LOWAT"},
-    {IPPROTO_IP, IP_RECVERR, "IP_RECVERR"},
-    {IPPROTO_IP, IP_ADD_SOURCE_MEMBERSHIP, "IP_ADD_SOURCE_MEMBERSHIP"},
-    {IPPROTO_IPV6, IPV6_JOIN_GROUP, "IPV6_JOIN_GROUP"},
-  };
-  for (size_t place = 0; place < COUNT(ignored); place++) {
-    if (ignored[place].level == new->level && ignored[place].name == new->name) {
-      note_approximation(self, "The socket option %s has no effect.", ignored[place].word);
-    }
+typedef struct {
+  int level, name;
+  const char *word;
+  enum { NO_SOCKETS, IP_DATAGRAMS, ALL_SOCKETS } works_on;
+} known_option;
+
+#define WORKS(level, name) {level, name, #name, ALL_SOCKETS}
+#define DATAGRAMS(level, name) {level, name, #name, IP_DATAGRAMS}
+#define STORED(level, name) {level, name, #name, NO_SOCKETS}
+/// Any other option is only stored too, and is reported by its number.
+static const known_option known_options[] = {
+  WORKS(SOL_SOCKET, SO_REUSEADDR), WORKS(SOL_SOCKET, SO_REUSEPORT), WORKS(SOL_SOCKET, SO_KEEPALIVE),
+  WORKS(SOL_SOCKET, SO_BROADCAST), WORKS(SOL_SOCKET, SO_LINGER), WORKS(SOL_SOCKET, SO_RCVTIMEO), WORKS(SOL_SOCKET, SO_SNDTIMEO),
+  WORKS(SOL_SOCKET, SO_ERROR), WORKS(SOL_SOCKET, SO_TYPE), WORKS(SOL_SOCKET, SO_DOMAIN), WORKS(SOL_SOCKET, SO_PROTOCOL),
+  WORKS(SOL_SOCKET, SO_ACCEPTCONN),
+  WORKS(IPPROTO_TCP, TCP_NODELAY), WORKS(IPPROTO_TCP, TCP_KEEPIDLE), WORKS(IPPROTO_TCP, TCP_KEEPINTVL),
+  WORKS(IPPROTO_TCP, TCP_KEEPCNT), WORKS(IPPROTO_TCP, TCP_USER_TIMEOUT),
+  WORKS(IPPROTO_IP, IP_FREEBIND),
+  WORKS(IPPROTO_IPV6, IPV6_V6ONLY),
+
+  DATAGRAMS(SOL_SOCKET, SO_TIMESTAMP), DATAGRAMS(SOL_SOCKET, SO_TIMESTAMPNS),
+  DATAGRAMS(IPPROTO_IP, IP_TTL), DATAGRAMS(IPPROTO_IP, IP_TOS), DATAGRAMS(IPPROTO_IP, IP_HDRINCL),
+  DATAGRAMS(IPPROTO_IP, IP_MTU_DISCOVER), DATAGRAMS(IPPROTO_IP, IP_MULTICAST_TTL), DATAGRAMS(IPPROTO_IP, IP_MULTICAST_LOOP),
+  DATAGRAMS(IPPROTO_IP, IP_PKTINFO), DATAGRAMS(IPPROTO_IP, IP_RECVTTL), DATAGRAMS(IPPROTO_IP, IP_RECVTOS),
+  DATAGRAMS(IPPROTO_IPV6, IPV6_UNICAST_HOPS), DATAGRAMS(IPPROTO_IPV6, IPV6_TCLASS), DATAGRAMS(IPPROTO_IPV6, IPV6_RECVPKTINFO),
+  DATAGRAMS(IPPROTO_IPV6, IPV6_RECVHOPLIMIT), DATAGRAMS(IPPROTO_IPV6, IPV6_RECVTCLASS),
+
+  STORED(SOL_SOCKET, SO_SNDBUF), STORED(SOL_SOCKET, SO_RCVBUF), STORED(SOL_SOCKET, SO_RCVLOWAT),
+  STORED(SOL_SOCKET, SO_ATTACH_FILTER), STORED(SOL_SOCKET, SO_BINDTODEVICE), STORED(SOL_SOCKET, SO_OOBINLINE),
+  STORED(SOL_SOCKET, SO_DONTROUTE), STORED(SOL_SOCKET, SO_PRIORITY), STORED(SOL_SOCKET, SO_MARK),
+  STORED(SOL_SOCKET, SO_PEEK_OFF), STORED(SOL_SOCKET, SO_RXQ_OVFL), STORED(SOL_SOCKET, SO_MAX_PACING_RATE),
+  STORED(IPPROTO_TCP, TCP_CORK), STORED(IPPROTO_TCP, TCP_DEFER_ACCEPT), STORED(IPPROTO_TCP, TCP_SYNCNT),
+  STORED(IPPROTO_TCP, TCP_NOTSENT_LOWAT), STORED(IPPROTO_TCP, TCP_MAXSEG), STORED(IPPROTO_TCP, TCP_QUICKACK),
+  STORED(IPPROTO_TCP, TCP_CONGESTION), STORED(IPPROTO_TCP, TCP_FASTOPEN), STORED(IPPROTO_TCP, TCP_LINGER2),
+  STORED(IPPROTO_TCP, TCP_WINDOW_CLAMP), STORED(IPPROTO_TCP, TCP_INQ), STORED(IPPROTO_TCP, TCP_MD5SIG),
+  STORED(IPPROTO_IP, IP_RECVERR), STORED(IPPROTO_IP, IP_ADD_SOURCE_MEMBERSHIP), STORED(IPPROTO_IP, IP_MULTICAST_IF),
+  STORED(IPPROTO_IP, IP_OPTIONS), STORED(IPPROTO_IP, IP_MINTTL), STORED(IPPROTO_IP, IP_RECVORIGDSTADDR),
+  STORED(IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT),
+  STORED(IPPROTO_IPV6, IPV6_JOIN_GROUP), STORED(IPPROTO_IPV6, IPV6_RECVERR),
+};
+
+static const known_option *find_known(int level, int name) {
+  for (size_t place = 0; place < COUNT(known_options); place++) {
+    if (known_options[place].level == level && known_options[place].name == name) return &known_options[place];
+  }
+  return NULL;
+}
+
+/// Lists an option as an approximation unless it is known to work.
+static void note_ignored(const thread *self, const virtual_socket *socket, const option *new) {
+  const known_option *known = find_known(new->level, new->name);
+  bool has_ip_datagrams = socket->type != SOCK_STREAM && (socket->family == AF_INET || socket->family == AF_INET6);
+  if (!known) {
+    note_approximation(self, "The socket option %d of the level %d has no effect.", new->name, new->level);
+  } else if (known->works_on == NO_SOCKETS) {
+    note_approximation(self, "The socket option %s has no effect.", known->word);
+  } else if (known->works_on == IP_DATAGRAMS && !has_ip_datagrams) {
+    note_approximation(self, "The socket option %s has no effect except on datagrams.", known->word);
+  }
+  if (new->level == IPPROTO_TCP && new->name == TCP_NODELAY && !new->number) {
+    note_approximation(self, "Turning TCP_NODELAY off has no effect.");
   }
   if (new->level == SOL_SOCKET && new->name == SO_LINGER && new->linger.l_onoff && new->linger.l_linger) {
     note_approximation(self, "SO_LINGER with a time does not make close wait.");
@@ -144,22 +184,32 @@ static int check_value(const option *new) {
   return is_keepalive && (new->number < 1 || new->number > 32767) ? EINVAL : 0;
 }
 
+static int64_t reject_option(const thread *self, int level, int name) {
+  note_approximation(self, "The socket option %d of the level %d fails with ENOPROTOOPT.", name, level);
+  return -ENOPROTOOPT;
+}
+
+/// The kernel implements the options of Unix sockets. These would show the host, or make a thread wait in the kernel.
+static int64_t set_unix_option(const thread *self, const open_file *file, int name) {
+  if (is_timestamping(name)) return reject_option(self, SOL_SOCKET, name);
+  if (is_timestamp(name)) file->inode->has_timestamps = true;
+  if (name == SO_PASSCRED && self->machine->is_container) {
+    note_approximation(self, "SO_PASSCRED reports the user and the group %d for every sender.", USER);
+  }
+  if (name == SO_PEEK_OFF) note_approximation(self, "With SO_PEEK_OFF, a thread cannot wait for data behind the offset.");
+  if (name != SO_RCVLOWAT) return NATIVE;
+  note_approximation(self, "The socket option SO_RCVLOWAT has no effect.");
+  return 0;
+}
+
 HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size) {
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error) return file.error;
   virtual_socket *socket = file.inode->socket;
-  if (!socket && S_ISSOCK(file.status.st_mode) && level == SOL_SOCKET && (name == SO_TIMESTAMP || name == SO_TIMESTAMPNS)) {
-    // They would have the real time.
-    note_approximation(self, "The datagrams of Unix sockets have no timestamps.");
-    return 0;
-  }
-  if (!socket) return NATIVE;
+  if (!socket) return S_ISSOCK(file.status.st_mode) && level == SOL_SOCKET ? set_unix_option(self, &file, name) : NATIVE;
   option new = {level, name, MIN((size_t)size, sizeof new.bytes), {.bytes = ""}};
   if (size < 0) return -EINVAL;
-  if (!is_supported(socket, level, name)) {
-    note_approximation(self, "The socket option %d of the level %d fails with ENOPROTOOPT.", name, level);
-    return -ENOPROTOOPT;
-  }
+  if (!is_supported(socket, level, name)) return reject_option(self, level, name);
   if (!read_memory(self, value, new.bytes, new.size)) return -EFAULT;
   int64_t result = change_membership(machine, socket, &new);
   if (result != NATIVE || check_value(&new)) return result != NATIVE ? result : -check_value(&new);
@@ -170,7 +220,7 @@ HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size
     new.number = 2 * (int)MIN((unsigned)new.number, 1 << 29);
   }
   if (new.size && new.size < sizeof(int)) new.size = sizeof(int);
-  note_ignored(self, &new);
+  note_ignored(self, socket, &new);
   option *old = (option *)find_option(ELEMENTS(option, socket->options), ELEMENT_COUNT(option, socket->options), level, new.name);
   *(old ?: (option *)extend(&socket->options, sizeof new)) = new;
   pass_options(machine, socket);
@@ -187,6 +237,9 @@ HANDLER(getsockopt, int descriptor, int level, int name, pointer to, pointer siz
   int room;
   if (!read_memory(self, size_at, &room, sizeof room)) return -EFAULT;
   if (room < 0 || !is_supported(socket, level, name)) return room < 0 ? -EINVAL : -EOPNOTSUPP;
+  if (value_of(socket, level, name) == &zero && !find_known(level, name)) {
+    note_approximation(self, "The socket option %d of the level %d is read as 0.", name, level);
+  }
   switch (level == SOL_SOCKET ? name : 0) {
   case SO_ERROR: found.number = (int)-ask_network(machine, socket, VT_TAKE_ERROR, NULL); break;
   case SO_TYPE: found.number = socket->type; break;

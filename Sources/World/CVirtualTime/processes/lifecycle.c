@@ -95,10 +95,7 @@ void prepare_image(thread *self) {
   trace(PTRACE_POKETEXT, self->tid, start.rip, (void *)code);
   trace(PTRACE_SETREGS, self->tid, 0, &start);
 
-  note_wall_readings(machine);
-  machine->wall_lead += 1000;
-  for (struct process *each = machine->processes; each; each = each->next) each->is_clock_shown = false;
-  show_clock(self);
+  machine->clock_owner = NULL;
   remove_timers(machine, process, true);
   remove_aio_contexts(machine, process);
   for (size_t place = 0; place < machine->thread_count; place++) {
@@ -109,6 +106,7 @@ void prepare_image(thread *self) {
 
 static int64_t load_program(thread *self) {
   vt_machine *machine = self->machine;
+  collect_clock_reads(machine);
   if (is_alone(self)) return NATIVE;
   // The kernel ends the other threads first, and waits until the host has taken notice of each.
   trace(PTRACE_SYSCALL, self->tid, 0, 0);
@@ -151,6 +149,7 @@ HANDLER(execveat) { return load_program(self); }
 
 HANDLER(exit_group, int code) {
   log_result(self, GONE);
+  collect_clock_reads(machine);
   trace(PTRACE_CONT, self->tid, 0, 0);
   end_process(machine, self->process, code & 0xFF, 0);
   return GONE;

@@ -43,6 +43,7 @@ static void remove_process(vt_machine *machine, process *old) {
   process **link = &machine->processes;
   while (*link != old) link = &(*link)->next;
   *link = old->next;
+  if (machine->clock_owner == old) machine->clock_owner = NULL;
   check_children(machine, old);
   for (process *other = machine->processes; other; other = other->next) {
     // The kernel has given the orphan to a subreaper, or to the init process.

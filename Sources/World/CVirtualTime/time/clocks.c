@@ -1,7 +1,7 @@
 // The calls that read clocks, and that sleep.
 //
-// Computing takes no virtual time. A thread's processor time is a microsecond for each traced call, and the time for which the
-// host has let it pause because it was polling or spinning.
+// Computing takes no virtual time, but a clock read does. A thread's processor time is a microsecond for each traced call, and the
+// time for which the host has let it pause because it was polling or spinning.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -34,15 +34,19 @@ struct timespec to_timespec(int64_t time) {
 
 struct timeval to_timeval(int64_t time) { return (struct timeval){time / SECOND, time % SECOND / 1000}; }
 
-int64_t moment_after(const vt_machine *machine, int64_t duration) {
+int64_t present(vt_machine *machine) { return machine->monotonic + clock_lead(machine); }
+
+int64_t moment_after(vt_machine *machine, int64_t duration) {
   // Linux lets timers end up to 50 µs late. Some programs would wait again if theirs ended at the very instant.
   const int64_t slack = 50000;
-  return duration <= 0 ? machine->monotonic : duration >= MOST_SECONDS * SECOND ? NEVER : machine->monotonic + duration + slack;
+  return duration <= 0 ? machine->monotonic : duration >= MOST_SECONDS * SECOND ? NEVER : present(machine) + duration + slack;
 }
 
 // MARK: Clocks
 
-int64_t uptime(const vt_machine *machine) { return machine->booted == NEVER ? BOOT_TIME : machine->monotonic - machine->booted; }
+int64_t uptime(const vt_machine *machine) {
+  return machine->uptime_offset + (machine->booted == NEVER ? BOOT_TIME : machine->monotonic - machine->booted);
+}
 
 bool is_wall_clock(int clock) {
   return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_REALTIME_ALARM || clock == CLOCK_TAI;
@@ -60,16 +64,26 @@ const int64_t *processor_clock(const thread *self, int clock) {
 int64_t read_clock(const thread *self, int clock) {
   const int64_t *processor_time = processor_clock(self, clock);
   if (processor_time) return *processor_time;
-  if (is_wall_clock(clock)) return self->machine->wall + self->machine->wall_offset + self->machine->wall_lead;
-  return clock >= 0 && clock <= CLOCK_BOOTTIME_ALARM ? uptime(self->machine) : -EINVAL;
+  if (is_wall_clock(clock)) return self->machine->wall + self->machine->wall_offset + clock_lead(self->machine);
+  return clock >= 0 && clock <= CLOCK_BOOTTIME_ALARM ? uptime(self->machine) + clock_lead(self->machine) : -EINVAL;
 }
 
 /// Returns the reading, a negative `errno`, or WAITS.
 static int64_t look_at_clock(thread *self, int clock) {
-  // A call from the clock page stands for the looks at that page, which were not counted one by one.
-  if (looks_too_often(self, is_in_clock_page(self->registers.rip) && !processor_clock(self, clock) ? 1000000 : 1)) return WAITS;
-  if (is_wall_clock(clock)) self->machine->state.reads_wall = true;
-  return read_clock(self, clock);
+  vt_machine *machine = self->machine;
+  if (self->call.has_napped) {
+    // The thread gets a whole slice, even if another one that polls the clock has just had one.
+    machine->lead_limit = clock_lead(machine) + TIME_SLICE;
+  } else if (clock_lead(machine) >= machine->lead_limit) {
+    self->call.has_napped = true;
+    use_processor(self, TIME_SLICE);
+    block(self, NAP, present(machine) + TIME_SLICE);
+    return WAITS;
+  }
+  if (is_wall_clock(clock)) machine->state.reads_wall = true;
+  int64_t reading = read_clock(self, clock);
+  count_clock_read(machine);
+  return reading;
 }
 
 HANDLER(clock_gettime, int clock, pointer to) {
@@ -132,7 +146,7 @@ static int64_t sleep_for(thread *self, int clock, bool is_absolute, pointer requ
   }
   int64_t result = wait_for(self, SLEEP, self->call.deadline, 0, -EINTR);
   if (result != -EINTR || is_absolute || !rest) return result;
-  struct timespec left = to_timespec(self->call.deadline - machine->monotonic);
+  struct timespec left = to_timespec(MAX(self->call.deadline - present(machine), 0));
   return give(self, rest, &left, sizeof left) ?: -EINTR;
 }
 

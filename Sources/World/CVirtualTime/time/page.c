@@ -1,5 +1,8 @@
 // The clock page. The kernel maps functions into each program that read the clock without a system call (the vDSO). They are
 // overwritten with jumps to a page of the host's, which holds the virtual time.
+//
+// Each read advances the time in the page. The host carries that time from one process to the next, so that the clocks of a machine
+// never go backward.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -14,10 +17,11 @@
 
 /// The beginning of the clock page. The code below knows the offsets.
 typedef struct {
-  int64_t monotonic_seconds, monotonic_nanoseconds;
-  int64_t wall_seconds, wall_nanoseconds, wall_microseconds;
-  /// How often the clock may be read before the host has to be asked.
-  int64_t looks;
+  /// The next reading of the monotonic clock, and the one from which on the host has to be asked.
+  int64_t now, limit;
+  int64_t read_time;
+  /// The wall clock minus the monotonic clock.
+  int64_t wall_distance;
   /// Whether the wall clock was read.
   int64_t reads_wall;
 } clock_page;
@@ -28,13 +32,28 @@ __asm__(
   ".pushsection .rodata\n"
   ".globl vt_page_code, vt_page_clock, vt_page_day, vt_page_seconds, vt_page_refuse, vt_page_processor, vt_page_end\n"
   ".globl vt_page_resolution\n"
+
+  // Leaves the seconds in rax and the nanoseconds in rdx, or jumps to the label.
+  ".macro read_page is_wall, at_limit\n"
+  "  movabs $0x1ff000000000, %rcx\n"
+  "  mov (%rcx), %rax\n"
+  "  cmp 8(%rcx), %rax\n"
+  "  jge \\at_limit\n"
+  "  mov 16(%rcx), %rax\n"
+  "  xadd %rax, (%rcx)\n"
+  ".if \\is_wall\n"
+  "  add 24(%rcx), %rax\n"
+  "  movq $1, 32(%rcx)\n"
+  ".endif\n"
+  "  mov $1000000000, %ecx\n"
+  "  cqo\n"
+  "  idiv %rcx\n"
+  ".endm\n"
+
   "vt_page_code:\n"
 
   // clock_gettime(clock, timespec)
   "vt_page_clock:\n"
-  "  movabs $0x1ff000000000, %rax\n"
-  "  decq 40(%rax)\n"
-  "  js 3f\n"
   "  cmp $7, %edi\n"
   "  ja 3f\n"
   "  mov $0xd2, %edx\n"  // the monotonic clocks: 1, 4, 6 and 7
@@ -43,14 +62,11 @@ __asm__(
   "  mov $0x21, %edx\n"  // the wall clocks: 0 and 5
   "  bt %edi, %edx\n"
   "  jnc 3f\n"
-  "  movq $1, 48(%rax)\n"
-  "  mov 16(%rax), %rdx\n"
-  "  mov 24(%rax), %rcx\n"
+  "  read_page 1, 3f\n"
   "  jmp 2f\n"
-  "1: mov (%rax), %rdx\n"
-  "  mov 8(%rax), %rcx\n"
-  "2: mov %rdx, (%rsi)\n"
-  "  mov %rcx, 8(%rsi)\n"
+  "1: read_page 0, 3f\n"
+  "2: mov %rax, (%rsi)\n"
+  "  mov %rdx, 8(%rsi)\n"
   "  xor %eax, %eax\n"
   "  ret\n"
   "3: mov $228, %eax\n"
@@ -59,16 +75,15 @@ __asm__(
 
   // gettimeofday(timeval, zone)
   "vt_page_day:\n"
-  "  movabs $0x1ff000000000, %rax\n"
-  "  decq 40(%rax)\n"
-  "  js 2f\n"
-  "  movq $1, 48(%rax)\n"
+  "  read_page 1, 2f\n"
   "  test %rdi, %rdi\n"
   "  je 1f\n"
-  "  mov 16(%rax), %rdx\n"
-  "  mov 32(%rax), %rcx\n"
-  "  mov %rdx, (%rdi)\n"
-  "  mov %rcx, 8(%rdi)\n"
+  "  mov %rax, (%rdi)\n"
+  "  mov %rdx, %rax\n"
+  "  mov $1000, %ecx\n"
+  "  cqo\n"
+  "  idiv %rcx\n"
+  "  mov %rax, 8(%rdi)\n"
   "1: xor %eax, %eax\n"
   "  ret\n"
   "2: mov $96, %eax\n"
@@ -77,11 +92,7 @@ __asm__(
 
   // time(seconds)
   "vt_page_seconds:\n"
-  "  movabs $0x1ff000000000, %rax\n"
-  "  decq 40(%rax)\n"
-  "  js 2f\n"
-  "  movq $1, 48(%rax)\n"
-  "  mov 16(%rax), %rax\n"
+  "  read_page 1, 2f\n"
   "  test %rdi, %rdi\n"
   "  je 1f\n"
   "  mov %rax, (%rdi)\n"
@@ -133,27 +144,41 @@ pointer lend(const thread *self, const void *bytes, size_t count) {
 }
 
 void show_clock(const thread *self) {
-  if (self->process->is_clock_shown) return;
-  self->process->is_clock_shown = true;
-  int64_t monotonic = read_clock(self, CLOCK_MONOTONIC), wall = read_clock(self, CLOCK_REALTIME);
-  clock_page page = {
-    .monotonic_seconds = monotonic / SECOND,
-    .monotonic_nanoseconds = monotonic % SECOND,
-    .wall_seconds = wall / SECOND,
-    .wall_nanoseconds = wall % SECOND,
-    .wall_microseconds = wall % SECOND / 1000,
-    .looks = self->process->program->most_looks * 20,
-  };
-  write_memory(self, PAGE, &page, sizeof page);
+  vt_machine *machine = self->machine;
+  if (machine->clock_owner != self->process) {
+    int64_t now = read_clock(self, CLOCK_MONOTONIC);
+    clock_page page = {
+      .now = now,
+      .limit = uptime(machine) + machine->lead_limit,
+      .read_time = READ_TIME,
+      .wall_distance = read_clock(self, CLOCK_REALTIME) - now,
+    };
+    write_memory(self, PAGE, &page, sizeof page);
+    machine->clock_owner = self->process;
+  }
+  machine->has_uncollected_reads = true;
 }
 
-void note_wall_readings(vt_machine *machine) {
-  for (size_t place = 0; place < machine->thread_count && !machine->state.reads_wall; place++) {
-    const thread *each = machine->threads[place];
-    clock_page page;
-    if (each->tid != each->process->pid || !each->process->is_clock_shown) continue;
-    machine->state.reads_wall = read_memory(each, PAGE, &page, sizeof page) && page.reads_wall;
-  }
+void collect_clock_reads(vt_machine *machine) {
+  if (!machine->clock_owner || !machine->has_uncollected_reads) return;
+  machine->has_uncollected_reads = false;
+  clock_page page;
+  struct iovec here = {&page, sizeof page}, there = {(void *)PAGE, sizeof page};
+  if (process_vm_readv(machine->clock_owner->pid, &here, 1, &there, 1, 0) != sizeof page) return;
+  if (page.reads_wall) machine->state.reads_wall = true;
+  // The program can overwrite the page.
+  int64_t start = uptime(machine);
+  if (page.now > start + machine->lead && page.now < start + machine->lead_limit + READ_TIME) machine->lead = page.now - start;
+}
+
+int64_t clock_lead(vt_machine *machine) {
+  collect_clock_reads(machine);
+  return machine->lead;
+}
+
+void count_clock_read(vt_machine *machine) {
+  if (clock_lead(machine) < machine->lead_limit) machine->lead += READ_TIME;
+  machine->clock_owner = NULL;
 }
 
 void install_clock_page(thread *self, pointer vdso) {

@@ -70,9 +70,13 @@ void remove_timers_on(vt_machine *machine, const int64_t *clock) {
   }
 }
 
-static struct itimerspec setting_of(const timer *timer) {
+static int64_t time_of(vt_machine *machine, const timer *timer) {
+  return timer->time == &machine->monotonic ? present(machine) : *timer->time;
+}
+
+static struct itimerspec setting_of(vt_machine *machine, const timer *timer) {
   return (struct itimerspec){
-    to_timespec(timer->interval), to_timespec(timer->due == NEVER ? 0 : MAX(timer->due - *timer->time, 1))};
+    to_timespec(timer->interval), to_timespec(timer->due == NEVER ? 0 : MAX(timer->due - time_of(machine, timer), 1))};
 }
 
 /// A `first` of 0 stops the timer.
@@ -81,7 +85,7 @@ static void set_timer(thread *self, timer *timer, int64_t first, int64_t interva
   int64_t duration = is_absolute ? first - read_clock(self, timer->clock) : first;
   int64_t longest = NEVER / 4;
   bool is_real = timer->time == &machine->monotonic;
-  timer->due = !first ? NEVER : *timer->time + MAX(MIN(duration, longest), 0);
+  timer->due = !first ? NEVER : time_of(machine, timer) + MAX(MIN(duration, longest), 0);
   // A program that is woken at the very instant may find that its clock is not there yet.
   if (first && is_real && timer->kind == DESCRIPTOR) timer->due = moment_after(machine, duration);
   timer->interval = MIN(interval, longest);
@@ -91,7 +95,7 @@ static void set_timer(thread *self, timer *timer, int64_t first, int64_t interva
 
 /// `timer_settime` and `timerfd_settime`.
 static int64_t change_timer(thread *self, timer *timer, bool is_absolute, pointer new, pointer old) {
-  struct itimerspec wanted, before = setting_of(timer);
+  struct itimerspec wanted, before = setting_of(self->machine, timer);
   if (!read_memory(self, new, &wanted, sizeof wanted)) return -EFAULT;
   int64_t first = from_timespec(wanted.it_value), interval = from_timespec(wanted.it_interval);
   if (first < 0 || interval < 0) return -EINVAL;
@@ -117,13 +121,13 @@ static int64_t give_alarm(thread *self, struct itimerspec setting, pointer to) {
 
 HANDLER(alarm, unsigned seconds) {
   timer *alarm = alarm_of(self, ITIMER_REAL);
-  int64_t left = from_timespec(setting_of(alarm).it_value);
+  int64_t left = from_timespec(setting_of(machine, alarm).it_value);
   set_timer(self, alarm, seconds * SECOND, 0, false);
   return left ? MAX((left + SECOND / 2) / SECOND, 1) : 0;
 }
 
 HANDLER(getitimer, unsigned which, pointer to) {
-  return which > ITIMER_PROF ? -EINVAL : give_alarm(self, setting_of(alarm_of(self, which)), to);
+  return which > ITIMER_PROF ? -EINVAL : give_alarm(self, setting_of(machine, alarm_of(self, which)), to);
 }
 
 HANDLER(setitimer, unsigned which, pointer new, pointer old) {
@@ -131,7 +135,7 @@ HANDLER(setitimer, unsigned which, pointer new, pointer old) {
   if (new && !read_memory(self, new, &wanted, sizeof wanted)) return -EFAULT;
   int64_t first = from_timeval(wanted.it_value), interval = from_timeval(wanted.it_interval);
   if (which > ITIMER_PROF || first < 0 || interval < 0) return -EINVAL;
-  struct itimerspec before = setting_of(alarm_of(self, which));
+  struct itimerspec before = setting_of(machine, alarm_of(self, which));
   set_timer(self, alarm_of(self, which), first, first ? interval : 0, false);
   return old ? give_alarm(self, before, old) : 0;
 }
@@ -176,7 +180,7 @@ HANDLER(timer_settime, int id, int flags, pointer new, pointer old) {
 HANDLER(timer_gettime, int id, pointer to) {
   const timer *timer = *find_timer(self, POSIX, id);
   if (!timer) return -EINVAL;
-  struct itimerspec setting = setting_of(timer);
+  struct itimerspec setting = setting_of(machine, timer);
   return give(self, to, &setting, sizeof setting);
 }
 
@@ -237,7 +241,7 @@ HANDLER(timerfd_settime, int descriptor, int flags, pointer new, pointer old) {
 HANDLER(timerfd_gettime, int descriptor, pointer to) {
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error || !file.inode->timer) return file.error ?: -EINVAL;
-  struct itimerspec setting = setting_of(file.inode->timer);
+  struct itimerspec setting = setting_of(machine, file.inode->timer);
   return give(self, to, &setting, sizeof setting);
 }
 

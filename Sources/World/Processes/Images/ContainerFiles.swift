@@ -221,6 +221,13 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
       throw ProcessError(description: "cannot read \(real): \(String(cString: strerror(errno)))")
     }
     defer { close(file) }
-    return [.init(path, mode: status.st_mode & ~0o6000, NodeFolder.content(of: file))]
+    var copy = NodeFolder.SavedFile(path, mode: status.st_mode & ~0o6000, NodeFolder.content(of: file))
+    // Python's bytecode is valid only while its source keeps its time.
+    if real.hasSuffix(".py"),
+      FileTree.status(of: (real as NSString).deletingLastPathComponent + "/__pycache__") != nil
+    {
+      copy.modified = status.st_mtim.tv_sec
+    }
+    return [copy]
   }
 }

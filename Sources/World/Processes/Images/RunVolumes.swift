@@ -5,13 +5,16 @@ import Foundation
 /// A volume of several machines. They see each other's changes at once, as containers with one page cache do.
 package final class SharedVolume {
   fileprivate let name: String
+  /// Its path in the store.
+  fileprivate let location: String
   package let disk: HostedDisk
   /// Whether a program has synced one of its files.
   var hasData = false
   private var wasSpared = false
   private var hasLostPower = false
 
-  fileprivate init(_ source: String, _ disk: HostedDisk) {
+  fileprivate init(_ source: String, _ disk: HostedDisk, at location: String) {
+    self.location = location
     name = String(source.split(separator: "/").last ?? "")
     self.disk = disk
   }
@@ -36,8 +39,9 @@ package final class SharedVolume {
 
 /// The volumes of one run that are in no machine's root file system: shared ones, and copies of read-only ones.
 package final class RunVolumes {
-  /// A file system in memory gives no inode twice, so that what programs see does not depend on other runs.
-  private lazy var run = RunFolder(in: "/dev/shm")
+  /// Its disk has the volumes; nil until there is one. Unlike a directory of the host, that disk has the same size and mount options
+  /// everywhere, reuses no inode, and disappears however the run ends.
+  package private(set) var store: VirtualMachine?
   private var shared: [String: SharedVolume] = [:]
   private var folders = 0
 
@@ -49,22 +53,22 @@ package final class RunVolumes {
     }
   }
 
-  /// Gives the image the real paths of these volumes, and returns the shared ones. An empty one gets the files that the image has in
+  /// Gives the image the paths of these volumes in the store, and returns the shared ones. An empty one gets the files that the image has in
   /// its place.
   ///
   /// - Parameter model: as for `HostedDisk`.
-  package func attach(to image: inout MachineImage, model: FileSystem?) -> [SharedVolume] {
+  package func attach(to image: inout MachineImage, model: FileSystem?) throws -> [SharedVolume] {
     guard let files = image.container else { return [] }
     for (path, copies) in files.readOnlyCopies.sorted(by: { $0.key < $1.key }) {
-      let folder = makeFolder()
+      let (folder, location) = try makeFolder()
       folder.restore(copies)
-      image.volumePaths[path] = folder.path + "/copy"
+      image.volumePaths[path] = location + "/copy"
     }
-    return files.sharedCopies.sorted { $0.key < $1.key }.map { source, copies in
-      let volume = shared[source] ?? SharedVolume(source, HostedDisk(makeFolder(), model: model))
+    return try files.sharedCopies.sorted { $0.key < $1.key }.map { source, copies in
+      let volume = try shared[source] ?? makeVolume(source, model: model)
       shared[source] = volume
       for (path, use) in files.volumes where use.source == source {
-        image.volumePaths[path] = volume.disk.folder.path
+        image.volumePaths[path] = volume.location
       }
       if !copies.isEmpty, FileTree.names(in: volume.disk.folder.path).isEmpty {
         volume.disk.folder.restore(copies)
@@ -74,10 +78,19 @@ package final class RunVolumes {
     }
   }
 
-  private func makeFolder() -> NodeFolder {
+  private func makeVolume(_ source: String, model: FileSystem?) throws -> SharedVolume {
+    let (folder, location) = try makeFolder()
+    return SharedVolume(source, HostedDisk(folder, model: model), at: location)
+  }
+
+  private func makeFolder() throws -> (folder: NodeFolder, location: String) {
+    let store = try store ?? VirtualMachine.withoutPeers()
+    self.store = store
     folders += 1
-    let folder = run.folder(for: "\(folders)")
-    if geteuid() == 0 { chown(folder.path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
-    return folder
+    let location = "\(MachineImage.workingFolder)/\(folders)"
+    let path = store.root + location
+    guard mkdir(path, 0o755) == 0, chmod(path, 0o755) == 0 else { vt_fail("creating a volume") }
+    if geteuid() == 0 { chown(path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
+    return (NodeFolder(path: path), location)
   }
 }

@@ -40,6 +40,11 @@ static void *set_flag(void *unused) {
   return unused;
 }
 
+static void *sleep_long(void *unused) {
+  sleep(3600);
+  return unused;
+}
+
 static void *run_echo(void *unused) {
   execl("/bin/sh", "sh", "-c", "echo replaced", NULL);
   return unused;
@@ -185,6 +190,10 @@ int main(void) {
       unsigned long value;
       __asm__ volatile("1: rdrand %0; jnc 1b" : "=r"(value) : : "cc");
       printf("%lx\n", value);
+    } else if (!strcmp(word, "sleeper")) {
+      pthread_t thread;
+      pthread_create(&thread, NULL, sleep_long, NULL);
+      printf("started\n");
     } else if (!strcmp(word, "compute")) {
       for (long rounds = 0;; rounds++) __asm__ volatile("" : "+r"(rounds));
     } else if (!strcmp(word, "lock")) {
