@@ -49,7 +49,9 @@ struct EvidenceCollector {
     "“\(fault.action?.kind ?? "")” at \(HumanFormat.moment(fault.from.nanoseconds))"
   }
 
-  private func evidence(_ kind: Evidence.Kind, at times: [Instant], after fault: FaultRecord.Occurrence?) -> Evidence {
+  private func evidence(_ kind: Evidence.Kind, at times: [Instant], after fault: FaultRecord.Occurrence?)
+    -> Evidence
+  {
     guard let fault else { return Evidence(kind, count: times.count) }
     let later = times.count { $0 >= fault.until ?? fault.from }
     return Evidence(kind, count: times.count, fault: Self.name(of: fault), afterFault: later)
@@ -62,7 +64,8 @@ struct EvidenceCollector {
       return evidence(.operations, at: clients.operations.filter(\.isServed).map(\.invoked), after: fault)
     }
     let results = processes?.health.flatMap(\.results) ?? []
-    return results.isEmpty ? nil : evidence(.checks, at: results.filter { $0.failure == nil }.map(\.at), after: fault)
+    return results.isEmpty
+      ? nil : evidence(.checks, at: results.filter { $0.failure == nil }.map(\.at), after: fault)
   }
 
   /// The reads of a store. After the last fault that can lose data, they count if they could show the loss.
@@ -73,7 +76,11 @@ struct EvidenceCollector {
     let written = Set(
       history.operations.lazy.filter { $0.function != .read && $0.outcome == .ok && $0.call < begin }.map(\.key))
     guard let last = last(of: losses), !written.isEmpty else { return Evidence(.reads, count: count) }
-    let reads = allReads.filter { $0.call >= begin && written.contains($0.key) }
+    // One probe is no substitute for final reads that the scenario has turned off.
+    let lacksFinalReads =
+      processes != nil && clients.scenario.workload.map { $0.isGenerated && !$0.hasFinalReads } == true
+    let end = lacksFinalReads ? clients.scenario.duration.count : .max
+    let reads = allReads.filter { $0.call >= begin && $0.call < end && written.contains($0.key) }
     var back = (last.until ?? .never).nanoseconds
     // An action goes on after it has restarted its last server.
     if let start = processes?.lastServerStart.nanoseconds, start >= begin { back = min(back, start) }

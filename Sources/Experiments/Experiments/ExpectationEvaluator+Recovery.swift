@@ -106,7 +106,10 @@ extension ExpectationEvaluator {
         : "no operation \(part.words)\(more) succeeded in the \(words(wait, after: heal))"
       return Self.recovers(.violated, detail + lastError(of: wait))
     }
-    if let lapse = audit.lapses(kinds).first(where: { $0.hasServed && $0.length > bound }) {
+    // A relapse counts even if it ends while the system settles.
+    let untilSettled = Array(clients.operations.prefix { clients.isPlanned($0) || !$0.isServed })
+    let lapses = audit.lapses(kinds) + (ServiceAudit(clients, untilSettled)?.lapses(kinds) ?? [])
+    if let lapse = lapses.first(where: { $0.hasServed && $0.length > bound }) {
       return Self.recovers(.violated, lapse.sentence)
     }
     guard whole.outcome == .held else { return whole }

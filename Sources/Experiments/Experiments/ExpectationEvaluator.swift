@@ -62,7 +62,7 @@ struct ExpectationEvaluator {
       Finding(
         expectation.name,
         clients.scenario.workload?.operations.base.compareReplicas(
- in: clients.recording.history, from: processes?.settling?.lastRound ?? RequestID.firstFinal)
+          in: clients.recording.history, from: processes?.settling?.lastRound ?? RequestID.firstFinal)
           ?? .inconclusive(""))
     case .recovers(let bound, let operations): recovers(within: bound, operations)
     case .converges(let bound): converges(within: bound)

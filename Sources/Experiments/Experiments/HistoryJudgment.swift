@@ -21,7 +21,10 @@ struct HistoryJudgment {
   private var isolation: (anomalies: Isolation, hasContention: Bool)?
 
   /// - Parameter reads: further operations, which are not in the recording.
-  init(_ scenario: Scenario, _ recording: Recording, besides reads: [HistoryEvent], settling: SettleReport?, until end: Instant) {
+  init(
+    _ scenario: Scenario, _ recording: Recording, besides reads: [HistoryEvent], settling: SettleReport?,
+    until end: Instant
+  ) {
     guard let workload = scenario.workload?.operations.base else { return }
     let demands = scenario.expectations.compactMap(\.demand)
     let events = reads.isEmpty ? recording.history : (recording.history + reads).sorted { $0.at < $1.at }
@@ -90,7 +93,8 @@ extension Scenario {
     expectations.contains {
       switch $0 {
       case .linearizable, .readYourWrites, .monotonicReads, .monotonicWrites, .committedReads: true
-      case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .measure, .eventually, .sometimes: false
+      case .safety, .isolation, .equalReplicas, .recovers, .converges, .heals, .measure, .eventually, .sometimes:
+        false
       }
     }
   }

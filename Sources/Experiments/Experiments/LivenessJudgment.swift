@@ -46,7 +46,9 @@ struct LivenessJudgment {
     return (violated.isEmpty ? findings : violated).filter { reported.insert($0.name).inserted }
   }
 
-  private func finding(for failure: SettleReport.Failure, _ report: SettleReport, worksWithoutFaults: Bool) -> Finding {
+  private func finding(for failure: SettleReport.Failure, _ report: SettleReport, worksWithoutFaults: Bool)
+    -> Finding
+  {
     guard report.damagedNodes.isEmpty else {
       let reason = "a fault had damaged the files of \(report.damagedNodes.listed), and \(failure.detail)"
       return Finding(name: Finding.service, outcome: .inconclusive, detail: reason)

@@ -1,3 +1,4 @@
+import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 
@@ -10,6 +11,7 @@ package struct RecoveryRecord: Hashable, Sendable {
   let finished: [Int]
   /// Whether the run completed all phases, and everything came back.
   let isComplete: Bool
+  let hasDamagedNodes: Bool
   let waits: [String]
   /// What the settle and verify phases did; nil unless the record is complete.
   let sentence: String?
@@ -19,6 +21,7 @@ package struct RecoveryRecord: Hashable, Sendable {
     failovers = report.failovers
     finished = report.finished.map(\.process)
     isComplete = report.settling?.failures.isEmpty == true
+    hasDamagedNodes = report.settling?.damagedNodes.isEmpty == false
     waits = report.settling?.waits ?? []
     sentence = isComplete ? report.settling.map(Self.describe) : nil
   }
@@ -28,9 +31,12 @@ package struct RecoveryRecord: Hashable, Sendable {
     var parts = [time == .zero ? "settled at once" : "settled in \(HumanFormat.duration(time.count))"]
     if report.finalReads > 0 { parts.append(HumanFormat.count(UInt64(report.finalReads), "final read")) }
     if report.replacedClients > 0 {
-      parts.append("a client was replaced after an error \(HumanFormat.count(UInt64(report.replacedClients), "time"))")
+      parts.append(
+        "a client was replaced after an error \(HumanFormat.count(UInt64(report.replacedClients), "time"))")
     }
-    if !report.damagedNodes.isEmpty { parts.append("not verified because of damaged files: \(report.damagedNodes.listed)") }
+    if !report.damagedNodes.isEmpty {
+      parts.append("not verified because of damaged files: \(report.damagedNodes.listed)")
+    }
     return parts.joined(separator: ", ")
   }
 
@@ -40,5 +46,20 @@ package struct RecoveryRecord: Hashable, Sendable {
       "\(names[process]) was restarted \(HumanFormat.count(UInt64(exits.count), "time")). "
         + "At \(HumanFormat.moment(exits[0].at.nanoseconds)), it \(exits[0].detail)"
     }
+  }
+}
+
+extension RunResult {
+  /// Whether the run is inconclusive, and has not shown that the system came back. A campaign with such a run cannot pass.
+  package var mayHideFailure: Bool {
+    guard verdict == .inconclusive, let recovery, !recovery.hasDamagedNodes else { return false }
+    let lacksService = findings.contains { finding in
+      guard finding.outcome == .inconclusive else { return false }
+      guard let evidence = finding.evidence, evidence.kind != .reads else {
+        return finding.name == Finding.liveness
+      }
+      return (evidence.fault == nil ? evidence.count : evidence.afterFault) == 0
+    }
+    return lacksService || !recovery.isComplete
   }
 }

@@ -189,7 +189,8 @@ package struct Run: Sendable {
     let companion = simulation.companion as? any MeasuredCompanion
     figures += companion?.figures(until: simulation.now) ?? []
     let judgment = HistoryJudgment(
-      scenario, recording, besides: processes?.watchingReads ?? [], settling: processes?.settling, until: simulation.now)
+      scenario, recording, besides: processes?.watchingReads ?? [], settling: processes?.settling,
+      until: simulation.now)
     let liveness = LivenessJudgment(self, clients, processes, interrupted: simulation.interruptedActions)
     let observed = simulation.violations(
       besides: (checker.violations + judgment.violations).sorted { $0.at < $1.at })
@@ -213,7 +214,8 @@ package struct Run: Sendable {
       stall = found
     }
     let evaluator = ExpectationEvaluator(
-      clients: clients, healing: healing, violations: violations, hasMetLimit: processes?.limit != nil || excused != nil,
+      clients: clients, healing: healing, violations: violations,
+      hasMetLimit: processes?.limit != nil || excused != nil,
       figures: figures,
       spreads: spreads, owed: owed, words: J.spreadWords,
       liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, judgment: judgment,
@@ -236,7 +238,8 @@ package struct Run: Sendable {
     let shortcomings =
       (processes?.limit ?? excused).map { [$0] }
       ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) } + defaults
-    let expected = isComplete ? evaluator.findings().map(liveness.excuse) : evaluator.findings(stoppedAt: simulation.now)
+    let expected =
+      isComplete ? evaluator.findings().map(liveness.excuse) : evaluator.findings(stoppedAt: simulation.now)
     var result = RunResult(
       scenario: self.scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
@@ -274,7 +277,9 @@ package struct Run: Sendable {
 extension Scenario {
   /// The scenario for a run of which only the digest is needed. Judging a run can take longer than the run does. Real programs keep
   /// their expectations, which decide what the verify phase does.
-  package var unjudged: Scenario { cluster.program.kind.usesRealProcesses ? self : changed { $0.expectations = [] } }
+  package var unjudged: Scenario {
+    cluster.program.kind.usesRealProcesses ? self : changed { $0.expectations = [] }
+  }
 }
 
 /// The trace of a run, if it was recorded while the run went. Watching changes no run, so all traces count as equal.

@@ -11,7 +11,9 @@ extension RunResult {
   /// reads are diagnosed. The verdict and the digest do not change.
   ///
   /// - Throws: `Interrupted` if `goesOn` returned false.
-  package func diagnosed(while goesOn: @escaping () -> Bool = { !Interruption.isRequested }) throws(Interrupted) -> RunResult {
+  package func diagnosed(while goesOn: @escaping () -> Bool = { !Interruption.isRequested }) throws(Interrupted)
+    -> RunResult
+  {
     guard verdict == .violation, let recovery, notRepeatable == nil else { return self }
     var result = self
     var search = LossSearch(self, while: goesOn)
@@ -21,7 +23,7 @@ extension RunResult {
     if violations.isEmpty, let first, findings[first].isAboutLiveness {
       clauses += recovery.waits.prefix(Self.mostWaits)
       let baseline = try scenario.baseline(seed: seed, while: goesOn)
-      clauses += baseline.map { NewErrors(in: recording, comparedWith: $0.recording).clauses } ?? []
+      clauses += baseline.map { NewErrors(in: self, comparedWith: $0).clauses } ?? []
     }
     guard !clauses.isEmpty, let place = first ?? findings.indices.first else { return result }
     result.findings[place].detail += " (\(clauses.joined(separator: "; ")))"
@@ -32,7 +34,9 @@ extension RunResult {
 }
 
 extension Finding {
-  fileprivate var isAboutLiveness: Bool { DefaultCheck(rawValue: name) != nil || ["recovers", "eventually"].contains(name) }
+  fileprivate var isAboutLiveness: Bool {
+    DefaultCheck(rawValue: name) != nil || ["recovers", "eventually"].contains(name)
+  }
 }
 
 /// Finds the lost data that a failure needs, by repeating the run with fewer losses.
@@ -53,7 +57,9 @@ private struct LossSearch {
   /// The last loss of each file before the failure, the latest first.
   private var losses: [(subject: String, sentence: String, at: Instant)] {
     let failure = best.failedAt ?? best.end
-    let faults = best.recording.faults.flatMap(\.occurrences).filter { $0.from <= failure }.sorted { $0.from > $1.from }
+    let faults = best.recording.faults.flatMap(\.occurrences).filter { $0.from <= failure }.sorted {
+      $0.from > $1.from
+    }
     let all = faults.flatMap { fault in
       fault.losses.map { (subject: CrashState.Loss.subject(of: $0), sentence: $0, at: fault.from) }
     }
@@ -69,7 +75,8 @@ private struct LossSearch {
     guard let last = needed.first else { return nil }
     let hidden = needed.count - Self.mostNamedLosses
     return "after the power loss at \(HumanFormat.moment(last.at.nanoseconds)), by the rules of "
-      + "\(best.scenario.fileSystem.rawValue), " + needed.prefix(Self.mostNamedLosses).map(\.sentence).joined(separator: "; ")
+      + "\(best.scenario.fileSystem.rawValue), "
+      + needed.prefix(Self.mostNamedLosses).map(\.sentence).joined(separator: "; ")
       + (hidden > 0 ? "; and \(hidden) more" : "") + "; the run passes if nothing is lost"
   }
 
@@ -108,34 +115,41 @@ extension RunResult {
 
 /// The error lines of a run that its baseline does not have. Lines that differ only in their numbers count as equal.
 private struct NewErrors {
-  private static let signs = ["err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn"]
+  private static let signs = [
+    "err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn",
+  ]
   private static let mostLines = 3
   private static let longestLine = 200
 
   let clauses: [String]
 
-  init(in recording: Recording, comparedWith baseline: Recording) {
+  init(in run: RunResult, comparedWith baseline: RunResult) {
     let known = Set(Self.errors(in: baseline).map { FailureFingerprint.shape(of: $0.text) })
-    let groups = Dictionary(grouping: Self.errors(in: recording)) { FailureFingerprint.shape(of: $0.text) }
-    let new = groups.filter { !known.contains($0.key) }.values.sorted { ($0[0].at, $0[0].text) < ($1[0].at, $1[0].text) }
+    let groups = Dictionary(grouping: Self.errors(in: run)) { FailureFingerprint.shape(of: $0.text) }
+    let new = groups.filter { !known.contains($0.key) }.values.sorted {
+      ($0[0].at, $0[0].text) < ($1[0].at, $1[0].text)
+    }
     // An exception often is the cause, the most frequent error is the symptom, and the last one is nearest to the hang.
     let exception = new.firstIndex { $0[0].text.contains(/^[\w.$]*(Error|Exception)\b|^panic/) }
     let frequent = new.indices.max { new[$0].count < new[$1].count }
     var seen: Set<Int> = []
-    let chosen = ([exception, frequent].compactMap(\.self) + new.indices.reversed()).filter { seen.insert($0).inserted }
+    let chosen = ([exception, frequent].compactMap(\.self) + new.indices.reversed()).filter {
+      seen.insert($0).inserted
+    }
     clauses = chosen.prefix(Self.mostLines).enumerated().map { position, index in
       let (line, count) = (new[index][0], new[index].count)
       return (position == 0 ? "only with faults, " : "")
-        + "\(recording.processes[line.process]) wrote “\(line.text.prefix(Self.longestLine))”"
+        + "\(run.recording.processes[line.process]) wrote “\(line.text.prefix(Self.longestLine))”"
         + (count > 1 ? " \(HumanFormat.count(UInt64(count), "time"))" : "")
     }
   }
 
-  private static func errors(in recording: Recording) -> [ProcessOutput.Line] {
-    recording.output.lines.filter { line in
-      // Faultline's own remarks are in parentheses, and the verdict already has the clients' last error.
-      let isOwn = line.text.hasPrefix("(") && line.text.hasSuffix(")") || line.text.hasPrefix(#"{"type""#)
-      guard !isOwn else { return false }
+  private static func errors(in run: RunResult) -> [ProcessOutput.Line] {
+    // The verdict already has the last error of a client, except for a test.
+    let runsTests = run.recording.history.first?.name == "test"
+    return run.recording.output.lines.filter { line in
+      let isRemarkOfFaultline = line.text.hasPrefix("(") && line.text.hasSuffix(")")
+      guard !isRemarkOfFaultline, runsTests || line.process < run.scenario.cluster.nodes.count else { return false }
       let text = line.text.lowercased()
       return signs.contains { strstr(text, $0) != nil }
     }

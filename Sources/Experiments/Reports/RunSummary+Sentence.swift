@@ -56,7 +56,9 @@ extension RunSummary {
   }
 
   private var doubt: String {
-    if let cause = expectations.first(where: { [Finding.limit, Finding.service, Finding.client, Finding.liveness].contains($0.name) }) {
+    if let cause = expectations.first(where: {
+      [Finding.limit, Finding.service, Finding.client, Finding.liveness].contains($0.name)
+    }) {
       return cause.detail.hasSuffix(".") ? String(cause.detail.dropLast()) : cause.detail
     }
     if let expectation = expectations.first(where: { $0.outcome == .inconclusive }) {

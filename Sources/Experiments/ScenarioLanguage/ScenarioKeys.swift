@@ -91,7 +91,10 @@ extension Scenario {
     Key(
       "seed", \.seed, .integer(0...UInt64.max),
       "The seed of all random choices. The same seed always gives the same run.")
-    Key("duration", \.duration, .positiveDuration, "The length of the run in virtual time. Real programs then settle and are verified.").required
+    Key(
+      "duration", \.duration, .positiveDuration,
+      "The length of the run in virtual time. Real programs then settle and are verified."
+    ).required
     Key(
       "heal_at", \.healAt, .moment,
       "The time at which faults without `for` end, counted from the start of the run."

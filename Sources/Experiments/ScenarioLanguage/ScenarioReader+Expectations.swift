@@ -9,7 +9,8 @@ import FaultlineWorld
 extension ScenarioReader {
   /// What real programs have to satisfy if a scenario has no `expect`: the strongest consistency that the workload can check.
   static func defaultExpectations(for workload: (any Workload)?) -> [Scenario.Expectation] {
-    let name = workload is RandomTransactions ? "strict_serializable" : workload?.model != nil ? "linearizable" : nil
+    let name =
+      workload is RandomTransactions ? "strict_serializable" : workload?.model != nil ? "linearizable" : nil
     return [.safety] + ExpectationTerms.words.filter { $0.name == name }.map(\.expectation)
   }
 
@@ -17,7 +18,8 @@ extension ScenarioReader {
   ///   - workload: whether the run has operations.
   ///   - operations: what its clients do; nil if it has none.
   static func expectations(
-    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, _ operations: (any Workload)?, identity: Bool,
+    _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, _ operations: (any Workload)?,
+    identity: Bool,
     nodes: [String]
   ) throws(ScenarioError) -> [Scenario.Expectation] {
     var expectations: [Scenario.Expectation] = []
@@ -122,7 +124,8 @@ extension ScenarioReader {
     }
     if key == "eventually" {
       guard program.processes?.runsCommands == true else {
-        throw field.keyError("only servers can run a command; expected the program 'server', found '\(program.name)'")
+        throw field.keyError(
+          "only servers can run a command; expected the program 'server', found '\(program.name)'")
       }
       return .eventually(try keys.read(field).check)
     }

@@ -4,7 +4,8 @@ import FaultlineScenarios
 
 extension SettlePlan {
   static let keys = Section(
-    "For real programs: how long the run waits for them after the faults. See [verdicts.md](verdicts.md).", SettlePlan()
+    "For real programs: how long the run waits for them after the faults. See [verdicts.md](verdicts.md).",
+    SettlePlan()
   ) {
     Key("within", \.limit, .positiveDuration, "The virtual time that the system has to come back.")
     Key(
@@ -17,14 +18,16 @@ extension SettlePlan {
     let name: SchemaValue = ["enum": .words(DefaultCheck.allCases.map(\.rawValue))]
     return Format(
       read: { field throws(ScenarioError) in
-        try field.oneOrMore("names of checks").map { name throws(ScenarioError) in try name.word(DefaultCheck.self) }
+        try field.oneOrMore("names of checks").map { name throws(ScenarioError) in try name.word(DefaultCheck.self)
+        }
       }, write: { Spelling.list($0.map(\.rawValue)) }, schema: ["anyOf": [name, ["type": "array", "items": name]]])
   }
 }
 
 extension EventualCheck {
   static let keys: [Key<EventualCheck>] = [
-    Key("command", \.command, commandFormat, "A shell command, or a list of words. It has to exit with 0.").required,
+    Key("command", \.command, commandFormat, "A shell command, or a list of words. It has to exit with 0.")
+      .required,
     Key("within", \.within, .positiveDuration, "How long the command is retried.").required,
     Key("node", \.node, Format<String>.text, "The node that runs the command. The default is the first one."),
   ]

@@ -106,8 +106,10 @@ extension Scenario.WorkloadPlan {
       Key(
         "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNothing("none") },
         "The time at which clients begin to read everything, or `none`. It must not be before `stop`. Real programs ignore the time, and read when they have settled."
-      ).written { $0.finalReads != nil || ![.never, .afterSettling].contains($0.usualFinalReads) }.otherwise("depends on the workload")
-        .page("workloads.md#final-reads")
+      ).written { $0.finalReads != nil || ![.never, .afterSettling].contains($0.usualFinalReads) }.otherwise(
+        "depends on the workload"
+      )
+      .page("workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
         "The numbers of the operations that clients send, in ascending order. All others are left out."

@@ -37,7 +37,10 @@ extension Shrinker {
     // If the time of the failure is not known, fractions of the duration are tried.
     // That also holds for a failure in the verify phase, which moves with the end.
     let isInVerification = usesRealProcesses && seen ?? .zero >= duration
-    let ends = (isInVerification ? nil : seen).map { [$0 + .milliseconds(1)] } ?? [duration / 4, duration / 2, duration / 4 * 3]
+    let ends =
+      (isInVerification ? nil : seen).map { [$0 + .milliseconds(1)] } ?? [
+        duration / 4, duration / 2, duration / 4 * 3,
+      ]
     for end in ends where end < duration && end.count > 0 {
       let cut = best.scenario.cut(to: end)
       // Clients that would start after the new end may not be needed.

@@ -150,7 +150,8 @@ struct CrashesCommand: AsyncParsableCommand {
       Self.perform(trials[number].run).map { result in
         TrialLog.Row(
           identity: identity, trial: trials[number].name, verdict: result.verdict,
-          fingerprint: result.fingerprint?.description, cause: result.cause, sentence: result.sentence)
+          fingerprint: result.fingerprint?.description, cause: result.cause, sentence: result.sentence,
+          restarts: result.recovery?.exits.count)
       }
     } take: { _, row in
       guard let row else { throw ExitCode.interrupted }
@@ -166,6 +167,9 @@ struct CrashesCommand: AsyncParsableCommand {
     try Terminal.print(
       "Of \(HumanFormat.count(UInt64(done.count), "trial")), \(verdicts.inWords.map(\.words).joined(separator: ", "))\(rest).\n"
     )
+    if case let restarts = done.reduce(0, { $0 + ($1.row.restarts ?? 0) }), restarts > 0 {
+      try Terminal.print("They had \(HumanFormat.count(UInt64(restarts), "automatic restart")).\n")
+    }
     // If a failure also happens where nothing is lost, the losses are not its cause.
     let causes = Set(done.map(\.row.cause))
     let groups = Dictionary(grouping: done.filter { $0.row.verdict != .pass }) {

@@ -20,8 +20,8 @@ final class Hunt {
       verdict = result.verdict
       // The last one says why a run has ended early, and the others only that it has.
       let doubts = result.findings.filter { $0.outcome == .inconclusive }
-      let serious = doubts.first { Hunt.seriousDoubts.contains($0.name) }
-      let doubt = serious ?? (result.stop == .reached ? doubts.first : doubts.last)
+      let liveness = doubts.first { $0.name == Finding.liveness }
+      let doubt = liveness ?? (result.stop == .reached ? doubts.first : doubts.last)
       let otherwise = result.stop == .reached ? "no operation succeeded" : "the run did not end"
       let reason = doubt.map { "\($0.name): \($0.detail)" } ?? otherwise
       sentence = verdict == .pass ? "" : verdict == .inconclusive ? reason : result.sentence
@@ -33,9 +33,6 @@ final class Hunt {
       marks = result.marks
     }
   }
-
-  /// One inconclusive run for such a reason makes the hunt inconclusive, because it may hide a dead or corrupt server.
-  static let seriousDoubts = [Finding.liveness, Finding.client, "eventually"]
 
   /// The most runs that can be under way.
   private static let longestLag = 512

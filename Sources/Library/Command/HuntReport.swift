@@ -145,11 +145,11 @@ struct HuntReport {
     if verdicts[.violation] != nil, starts.isEmpty {
       doubts.append("The faults of the failed runs are missing; use --again.")
     }
-    let unsettled = rows.filter { _, row in
-      row.verdict == .inconclusive && Hunt.seriousDoubts.contains { row.sentence.hasPrefix("\($0): ") }
-    }
+    let unsettled = rows.filter { $0.row.lesson?.mayHideFailure == true }
     if let (number, row) = unsettled.first {
-      doubts.append("\(HumanFormat.count(UInt64(unsettled.count), "run")) may hide a failure, such as run \(number): \(row.sentence).")
+      doubts.append(
+        "\(HumanFormat.count(UInt64(unsettled.count), "run")) may hide a failure, such as run \(number): \(row.sentence)."
+      )
     }
     if failovers == 0, hunt.corpus.points.contains(where: \.expectsFailover) {
       doubts.append(

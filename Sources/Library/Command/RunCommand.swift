@@ -66,6 +66,9 @@ struct RunCommand: AsyncParsableCommand {
   @Flag(name: .customLong("no-report"), help: "Write no page (report.html).")
   var noReport = false
 
+  @Flag(name: .customLong("no-diagnosis"), help: "Do not repeat a failed run of real programs to test its causes.")
+  var noDiagnosis = false
+
   @Flag(name: .customLong("no-trace"), help: "Collect no spans.")
   var noTrace = false
 

@@ -86,12 +86,12 @@ struct Runner {
     plan.logsCalls = command.logging.logsCalls
     let start = ContinuousClock.now
     let output = try growingOutput(of: planned)
-    let result: RunResult
+    var result: RunResult
     do {
       result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
         isDrawn: store != nil && !command.noReport, progress: display.follow(scenario), log: log,
-        output: output?.append
-      ).diagnosed()
+        output: output?.append)
+      if !command.noDiagnosis { result = try result.diagnosed() }
     } catch {
       display.clear()
       if let output { Terminal.tell("\(output.path) has the output up to the interruption.\n") }

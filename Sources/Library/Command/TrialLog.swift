@@ -18,6 +18,8 @@ final class TrialLog {
     let verdict: Verdict
     let fingerprint, cause: String?
     let sentence: String
+    /// The automatic restarts in a trial of `crashes`.
+    var restarts: Int?
 
     // Only a hunt has the following.
     var lesson: Lesson?

@@ -90,7 +90,9 @@ package struct MachineChecker: ProgramChecker {
   private func observeClient(
     _ input: Input<Watched>, _ effects: borrowing Effects<Watched>, on host: MachineHost, at now: Instant
   ) {
-    if case .request(let request, let operation) = input { host.ledger.begin(operation, request, by: host.index, at: now) }
+    if case .request(let request, let operation) = input {
+      host.ledger.begin(operation, request, by: host.index, at: now)
+    }
     effects.items.lendEach { effect in
       switch effect {
       case .begin(let request, let operation): host.ledger.begin(operation.value, request, by: host.index, at: now)
@@ -164,7 +166,9 @@ package struct MachineChecker: ProgramChecker {
   }
 
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    maelstrom?.figures(live: live, history, until: end) ?? [Figures(.automaticRestarts, [Double(report.exits.count)])]
+    maelstrom?.figures(live: live, history, until: end) ?? [
+      Figures(.automaticRestarts, [Double(report.exits.count)])
+    ]
   }
 
   package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {

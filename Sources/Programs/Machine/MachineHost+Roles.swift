@@ -145,7 +145,10 @@ extension MachineHost {
   /// Ends the incarnation after the end of its program.
   ///
   /// - Parameter subject: words before the description of the end.
-  func exit(after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, isWorkDone: Bool = false, subject: String = "") throws {
+  func exit(
+    after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, isWorkDone: Bool = false,
+    subject: String = ""
+  ) throws {
     guard isAllowed || hasDiskError, end.limit == nil else {
       throw failure(after: end, of: process, subject: subject)
     }

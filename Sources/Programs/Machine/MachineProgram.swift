@@ -49,7 +49,9 @@ extension Scenario {
     let needsModel = listsPoints || changesFiles || faults.contains { $0.place?.needsUnsynced == true }
     let probes = telemetry.knownBehaviors.map(FunctionProbes.init)
     let ledger = ServiceLedger(workload?.operations.base)
-    if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true { ledger.witness = LossWitness() }
+    if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true {
+      ledger.witness = LossWitness()
+    }
     for host in hosts {
       host.ledger = ledger
       host.allowedLosses = allowedLosses

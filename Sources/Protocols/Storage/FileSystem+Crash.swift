@@ -74,7 +74,9 @@ extension FileSystem {
   /// - Parameters:
   ///   - base: the part of the paths in messages that goes without saying, such as `data/`.
   ///   - mayLose: gets the sentence of each loss that `survival` causes, and returns false to keep that data instead.
-  package func crash(keeping survival: Survival, base: String = "", mayLose: ((String) -> Bool)? = nil) -> CrashState {
+  package func crash(keeping survival: Survival, base: String = "", mayLose: ((String) -> Bool)? = nil)
+    -> CrashState
+  {
     var system = self
     system.writeBack()
     let state = system.state(keeping: survival, base)

@@ -9,7 +9,9 @@ extension Workload {
   /// first server has answered the same before and after the other one.
   ///
   /// - Parameter first: the number of the first final read that counts.
-  package func compareReplicas(in events: [HistoryEvent], from first: UInt64 = RequestID.firstFinal) -> HistoryVerdict<String> {
+  package func compareReplicas(in events: [HistoryEvent], from first: UInt64 = RequestID.firstFinal)
+    -> HistoryVerdict<String>
+  {
     typealias Answer = (server: Value, value: Value, from: Instant, until: Instant)
     var (answers, requests) = ([[Value?]: [Answer]](), [[Value?]]())
     var open: [UInt64: HistoryEvent] = [:]

@@ -3,7 +3,8 @@ import FaultlineWorld
 /// The members of `summary.json`, in the order of its coding keys.
 extension RunSummary: Codable {
   private enum CodingKeys: String, CodingKey {
-    case scenario, description, seed, version, verdict, digest, live, machine, approximations, verification, restarts
+    case scenario, description, seed, version, verdict, digest, live, machine, approximations, verification,
+      restarts
     case notRepeatable = "not_repeatable"
     case virtualNS = "virtual_ns"
     case readyNS = "ready_ns"

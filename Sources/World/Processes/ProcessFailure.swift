@@ -27,7 +27,9 @@ package struct ProcessFailure: Error, Sendable {
   }
 
   /// The same failure, for a process that belongs to a client.
-  package var ofClient: ProcessFailure { if case .program = cause { ProcessFailure(brokenClient: detail) } else { self } }
+  package var ofClient: ProcessFailure {
+    if case .program = cause { ProcessFailure(brokenClient: detail) } else { self }
+  }
 
   package init(limit: String, _ detail: String) {
     cause = .limit(limit)

@@ -32,7 +32,9 @@ struct BlameTests {
 
   @Test("A server that may exit may still not crash", arguments: [("sys.exit(1)", Int32(0)), ("os.abort()", 1)])
   func restarts(end: String, status: Int32) throws {
-    #expect(try ServerRun("sleep(8); \(end)", "cluster.server.on_exit=restart").answer.status == status)
+    #expect(
+      try ServerRun("sleep(8); \(end)", "cluster.server.on_exit=restart", "settle.skip=no-crash-loop").answer.status
+        == status)
   }
 
   @Test(

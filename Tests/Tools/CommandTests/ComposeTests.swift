@@ -116,7 +116,7 @@ struct ComposeTests {
     ])
   func restart(policy: String, code: Int, starts: Int, status: Int) throws {
     let project = try ComposeProject(
-      "services: {a: {image: ./root, restart: '\(policy)', command: sh -c 'echo say start; sleep 30; exit \(code)'}, b: {image: ./root, command: sleep 99}}"
+      "services: {a: {image: ./root, restart: '\(policy)', command: sh -c 'echo say start; test -e /once && sleep 999; echo >/once; sleep 30; exit \(code)'}, b: {image: ./root, command: sleep 999}}"
     )
     #expect(try project.run().status == status && project.said().count == starts)
   }

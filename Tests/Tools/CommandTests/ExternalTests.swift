@@ -38,10 +38,10 @@ struct ExternalTests {
         verdict: "broke identifiers-are-unique"),
       Example(
         scenario: "broadcast", interpreter: "node", program: "gossip.js", defect: "--once",
-        verdict: "missed converges"),
+        verdict: "✗ converges"),
       Example(
         scenario: "counter", interpreter: "python3", program: "counter.py", defect: "--lazy",
-        verdict: "missed converges"),
+        verdict: "✗ converges"),
       Example(
         scenario: "store", interpreter: "python3", program: "store.py", defect: "--cache",
         verdict: "missed linearizable"),
@@ -49,7 +49,7 @@ struct ExternalTests {
         scenario: "log", interpreter: "python3", program: "log.py", defect: "--local",
         verdict: "broke one-message-at-each-offset"),
       Example(
-        scenario: "log", interpreter: "python3", program: "log.py", defect: "--silent", verdict: "missed converges"),
+        scenario: "log", interpreter: "python3", program: "log.py", defect: "--silent", verdict: "✗ converges"),
     ].filter { isInstalled($0.interpreter) })
   func examples(example: Example) throws {
     try Tool.within { folder in
@@ -59,7 +59,7 @@ struct ExternalTests {
       #expect(!right.output.contains("perhaps not"))
 
       let command = "cluster.program.command=[\(Self.folder)/nodes/\(example.program), \(example.defect)]"
-      let wrong = try Tool.run(run + ["--set", command], in: folder)
+      let wrong = try Tool.run(run + ["--set", command, "--set", "settle.within=5s"], in: folder)
       #expect(wrong.status == 1)
       #expect(wrong.output.contains(example.verdict), "\(wrong.output)")
     }

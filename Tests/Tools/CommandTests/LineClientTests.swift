@@ -39,11 +39,21 @@ struct LineClientTests {
       run.answer.status == 69 && run.answer.errors.contains("other.py, and the clients"), "\(run.answer.errors)")
   }
 
-  @Test("One process answers all operations")
+  @Test("One process answers all operations of the workload, and a new one verifies")
   func staysAlive() throws {
-    let run = try Self.run("pass")
-    // The last one is the final read.
-    #expect(run.answer.status == 0 && run.answer.text.contains("41 invoked · 41 ok"), "\(run.answer.text)")
+    let run = try Self.run(
+      #"store.get("seen") or print("first operation"); store["seen"] = True"#, "expect=[safety]")
+    // The last two are the probe and the final read.
+    #expect(run.answer.status == 0 && run.answer.text.contains("52 invoked · 52 ok"), "\(run.answer.text)")
+    #expect(run.files["output.log"]?.ranges(of: "first operation").count == 2)
+  }
+
+  @Test(
+    "A client that crashes or breaks the protocol is not blamed on the server",
+    arguments: [#"outcome["type"] = "done""#, "import missing"])
+  func brokenClient(answer: String) throws {
+    let run = try Self.run(answer)
+    #expect(run.answer.status == 2 && run.answer.text.contains("the client is broken"), "\(run.answer.text)")
   }
 
   @Test("A client that does not answer in time is started again, and an operation that it never got has failed")
@@ -58,17 +68,14 @@ struct LineClientTests {
   }
 
   @Test(
-    "A client's own assertion is a violation with its message, and so is an answer that is no outcome",
+    "A client's own assertion is a violation with its message, and so is a value that cannot be parsed",
     arguments: [
       (
         #"assert not store, "the store is not empty""#, "broke client-assertion",
         "c1 reported: the store is not empty"
       ),
       (#"outcome = {"type": "violation", "error": "too old"}"#, "broke client-assertion", "c1 reported: too old"),
-      (
-        #"outcome["type"] = "done""#, "broke history-is-valid",
-        "expected a JSON object with the `type` ok, fail, info or violation"
-      ),
+      (#"outcome["value"] = "39xx""#, "broke replies-are-valid", "found '39xx'; expected an integer"),
     ])
   func violations(answer: String, invariant: String, words: String) throws {
     let run = try Self.run(answer)
@@ -98,7 +105,7 @@ struct LineClientTests {
     "Transactions that never meet, or that are not read after the last fault, are inconclusive",
     arguments: [
       ("seed=1", "no two transactions used a key at the same time"),
-      ("faults=[{at: 4s, for: 1s, pause: c1}]", "the run has no final reads"),
+      ("workload.final_reads=none", "the run has no final reads"),
     ])
   func doubts(setting: String, words: String) throws {
     let run = try Self.run(

@@ -93,10 +93,10 @@ struct MaelstromTests {
     "A defect is named",
     arguments: [
       ("refuses-topology", "broadcast", Int32(1), "expected the type `topology_ok`"),
-      ("ignores-topology", "broadcast", 2, "n0 had not answered `topology`"),
+      ("ignores-topology", "broadcast", 1, "n0 did not answer `topology`"),
       ("refuses-reads", "broadcast", 2, "answered none of the reads"),
-      ("storms", "broadcast", 1, "messages of the type `tell`"),
-      ("storms-service", "echo", 1, "messages of the type `write`"),
+      ("storms", "broadcast", 1, "of the type `tell`"),
+      ("storms-service", "echo", 1, "of the type `write`"),
       ("floods", "echo", 1, "50,000 messages within 100 ms, the last of the type `tell`"),
       ("invents-offsets", "kafka", 1, "returned 999999 as the committed offset"),
       ("invents-late", "broadcast", 1, "returned the element 999999"),

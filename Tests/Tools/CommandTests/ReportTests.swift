@@ -104,13 +104,13 @@ struct ReportTests {
     }
   }
 
-  @Test("`report --out` writes to a pipe or symbolic link without replacing it")
+  @Test("`report --out` writes to a pipe without replacing it, and rejects a symlink")
   func pipes() throws {
     try Self.withRun { run in
       let script = """
         ln -s page link; echo old > page; mkfifo pipe
-        $F report "$RUN" --out link && test -L link && cmp page "$RUN/report.html" || exit 1
-        cat pipe > read & $F report "$RUN" --out pipe && test -p pipe && wait && cmp read page
+        $F report "$RUN" --out link; test $? = 74 && test -L link && grep -qx old page || exit 1
+        cat pipe > read & $F report "$RUN" --out pipe && test -p pipe && wait && cmp read "$RUN/report.html"
         """
       try Tool.within { (folder: String) throws -> Void in
         let answer = try Tool.run(

@@ -233,14 +233,15 @@ struct ServerTests {
   @Test(
     "The exit code and the output of a command give the outcome",
     arguments: [
-      ("command: 'true'", "3 ok"), ("command: 'false'", "3 unknown"), ("command: sleep 2", "3 unknown"),
-      ("command: echo busy, ok: ^OK$", "3 unknown"), ("command: echo refused >&2, fail: refused", "3 failed"),
-      ("command: echo no key; exit 1, absent: no key", "3 ok"), ("command: echo v=7, ok: 'v=(.*)'", "read k0 = 7"),
+      ("command: 'true'", "5 ok"), ("command: 'false'", "5 unknown"), ("command: sleep 2", "5 unknown"),
+      ("command: echo busy, ok: ^OK$", "5 unknown"), ("command: echo refused >&2, fail: refused", "5 failed"),
+      ("command: echo no key; exit 1, absent: no key", "5 ok"), ("command: echo v=7, ok: 'v=(.*)'", "read k0 = 7"),
       ("command: echo v=7", "expected an integer or nothing"),
     ])
   func outcomes(command: String, result: String) throws {
+    // Two operations follow the three of the workload: a probe, and then its retry or the final read.
     let run = try ServerRun(
-      "", "cluster.server.client={get: {\(command)}}", "expect=[linearizable]",
+      "", "cluster.server.client={get: {\(command)}}", "expect=[linearizable]", "settle.within=1ms",
       "workload={type: commands, rate: 5/s, mix: {get: 100%}, keys: 1, only: [0, 1, 2]}")
     #expect(run.text.contains(result), "\(run.text)")
   }
@@ -277,7 +278,8 @@ struct ServerTests {
       #expect(try Tool.run("run", "right.yaml", "--artifacts", "none", in: folder).status == 0)
       try Tool.run("shrink", "wrong.yaml", "--out", "small.yaml", in: folder)
       let small = try Tool.run("run", "small.yaml", in: folder).output
-      #expect(small.contains("missed linearizable") && small.contains(" 2 invoked"), "\(small)")
+      // One write is left, and the others belong to the verification.
+      #expect(small.contains("missed linearizable") && small.contains(" 4 invoked"), "\(small)")
       let run = String(try #require(small.firstMatch(of: /results\/runs\/\S+/)).output)
       #expect(try Tool.run("replay", run, in: folder).status == 1)
       let report = try String(contentsOfFile: "\(folder)/\(run)/report.html", encoding: .utf8)

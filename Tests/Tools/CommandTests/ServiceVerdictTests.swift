@@ -109,13 +109,16 @@ struct ServiceVerdictTests {
     #expect(answer.text.contains("the fault “power” at 5 s was not judged"), "\(answer.text)")
   }
 
-  @Test("A server that dies again after it has recovered does not pass", arguments: [true, false])
-  func relapse(expectsRecovery: Bool) throws {
+  @Test(
+    "A server that hangs after it has recovered misses `recovers`, or the default check if it hangs for good",
+    arguments: [99, 999])
+  func relapse(seconds: Int) throws {
     let answer = try Self.run(
-      before: "test ! -e started || { (sleep 1.5; redis-cli client pause 99000) & }",
-      expectsRecovery ? "expect=[recovers: {within: 2s}]" : "expect=[safety]")
-    #expect(answer.status == (expectsRecovery ? 1 : 2))
-    #expect(answer.text.contains("while no fault was active"), "\(answer.text)")
+      before: "test ! -e started || { (sleep 1.5; redis-cli client pause \(seconds)000) & }", "workload.keys=1",
+      seconds == 99 ? "expect=[recovers: {within: 2s}]" : "expect=[safety]")
+    #expect(answer.status == 1)
+    #expect(
+      answer.text.contains(seconds == 99 ? "while no fault was active" : "service-recovers"), "\(answer.text)")
   }
 
   @Test("A key that is never served makes the run inconclusive")

@@ -39,7 +39,8 @@ struct SettleTests {
   @Test("A server that never comes back is a violation, which quotes its new errors and says where it waits")
   func deadServer() throws {
     let cluster = Self.cluster(onRestart: "echo error, stale lock; exec sleep 9999")
-    let place = try Workspace(cluster.replacing("'if", with: "'echo error, harmless; if"), Self.workload, Self.crash)
+    let place = try Workspace(
+      cluster.replacing("'if", with: "'echo error, harmless; if"), Self.workload, Self.crash)
     let answer = try place.run()
     expect(answer, exits: 1, saying: "n1 wrote “error, stale lock”", "sleep waits in clock_nanosleep")
     #expect(!answer.text.contains("harmless"))
@@ -57,7 +58,8 @@ struct SettleTests {
   @Test("Automatic restarts are reported and can be forbidden, and a slow crash loop is a violation")
   func restarts() throws {
     let place = try Workspace(
-      "nodes: 1, server: {on_exit: restart, command: 'test -e once && exec sleep 9999; touch once; echo fatal; exit 1'}")
+      "nodes: 1, server: {on_exit: restart, command: 'test -e once && exec sleep 9999; touch once; echo fatal; exit 1'}"
+    )
     expect(try place.run(), exits: 0, saying: "n1 was restarted 1 time", "“fatal”")
     expect(try place.run("expect=[{measure: automatic_restarts, at_most: 0}]"), exits: 1)
     let loop = "cluster.server.command=sleep 8; exit 1"
@@ -82,7 +84,8 @@ struct SettleTests {
     let place = try Workspace(
       Self.cluster(client: "{test: {command: redis-cli -h n1 blpop nothing 2}}"),
       "workload: {type: test, think: 100ms, timeout: 12s}", "faults: [{at: 7s, for: 1s, power: n1}]")
-    expect(try place.run(), exits: 1, saying: "test-ends", "c1 has a connection to n1:6379 that the peer no longer has")
+    expect(
+      try place.run(), exits: 1, saying: "test-ends", "c1 has a connection to n1:6379 that the peer no longer has")
   }
 
   @Test(
@@ -99,14 +102,16 @@ struct SettleTests {
   @Test("A hunt checks `eventually`, and names the expectations that it does not check")
   func hunt() throws {
     let place = try Workspace(Self.cluster(onRestart: "touch broken"))
-    let expectations = "expect=[{eventually: {command: test ! -e broken, within: 1s}}, {measure: messages_sent, at_most: 9}]"
+    let expectations =
+      "expect=[{eventually: {command: test ! -e broken, within: 1s}}, {measure: messages_sent, at_most: 9}]"
     let answer = try place.faultline("hunt", "run.yaml", "--runs", "3", "--shrink", "1ms", "--set", expectations)
     expect(answer, exits: 1, saying: "missed eventually", "Not checked", "`messages_sent`")
   }
 
   @Test("A hunt without any failover is inconclusive, unless the scenario opts out")
   func failover() throws {
-    let place = try Workspace("nodes: 2, server: {command: 'echo ${name} runs; exec sleep 999', leader: {from: n1 runs}}")
+    let place = try Workspace(
+      "nodes: 2, server: {command: 'echo ${name} runs; exec sleep 999', leader: {from: n1 runs}}")
     expect(try place.faultline("hunt", "run.yaml", "--runs", "3"), exits: 2, saying: "no failover was tested")
     expect(try place.faultline("hunt", "run.yaml", "--runs", "3", "--set", "settle.skip=failover"), exits: 0)
   }
@@ -125,7 +130,8 @@ struct SettleTests {
 
   @Test("Queues and write-only workloads can show `recovers`", arguments: ["queue", "register, mix: {put: 100%}"])
   func recovers(workload: String) throws {
-    let place = try Workspace(Self.cluster(client: "{ready: redis}"), "workload: {type: \(workload), think: 100ms}", Self.crash)
+    let place = try Workspace(
+      Self.cluster(client: "{ready: redis}"), "workload: {type: \(workload), think: 100ms}", Self.crash)
     expect(try place.run("expect=[safety, recovers: {within: 2s}]"), exits: 0)
   }
 
@@ -153,7 +159,9 @@ struct SettleTests {
     expect(try place.run("expect=[linearizable]"), exits: 1, saying: "got nothing")
   }
 
-  @Test("Lost data is named only if the run passes without the loss, and only the file that matters", arguments: [true, false])
+  @Test(
+    "Lost data is named only if the run passes without the loss, and only the file that matters",
+    arguments: [true, false])
   func blame(isCause: Bool) throws {
     let check = isCause ? "test -s c" : "false"
     let command =
@@ -163,5 +171,6 @@ struct SettleTests {
     let answer = try place.run()
     expect(answer, exits: 1)
     #expect(answer.text.matches(of: /n1: (\w) has 0 of/).map(\.1) == (isCause ? ["c"] : []), "\(answer.text)")
+    #expect(try !place.faultline("run", "run.yaml", "--no-diagnosis").text.contains("has 0 of"))
   }
 }

@@ -80,7 +80,8 @@ struct TemplateTests {
 
   @Test("A template that cannot begin or shows nothing says why")
   func mistakes() throws {
-    #expect(try project(["anytime_a": "true", "parallel_driver_a": "sleep 999"]).run().status == 2)
+    #expect(
+      try project(["anytime_a": "true", "parallel_driver_a": "sleep 999"]).run().text.contains("missed test-ends"))
     let silent = try project(["anytime_a": "true"], setup: "").run()
     #expect(silent.status == 2 && silent.output.contains("antithesis_setup"), "\(silent.text)")
     #expect(

@@ -125,7 +125,8 @@ struct HouseTests {
     ]
     for (name, lines) in try Self.files(of: target) {
       for (number, line) in lines.enumerated() {
-        let code = line.components(separatedBy: "//")[0]
+        // The time of a simulation is virtual.
+        let code = line.components(separatedBy: "//")[0].replacingOccurrences(of: "simulation.now", with: "")
         for word in banned { #expect(!Self.contains(word, code), "\(name):\(number + 1) has \(word)") }
       }
     }

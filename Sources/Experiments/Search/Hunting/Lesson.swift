@@ -12,6 +12,7 @@ package struct Lesson: Codable, Sendable {
   package let hadFault: Bool
   /// Those of real programs; nil for simulated ones.
   package let failovers, restarts: Int?
+  package let mayHideFailure: Bool?
   /// One of the program's timeouts, as far as the run shows one.
   let timeout: Stored?
   /// Those that no earlier run of its point has shown.
@@ -26,6 +27,7 @@ package struct Lesson: Codable, Sendable {
     aim = order.aim
     cost = result.events
     hadFault = result.recording.faults.contains(where: \.hadEffect)
+    mayHideFailure = result.mayHideFailure ? true : nil
     failovers = result.recovery?.failovers
     restarts = result.recovery?.exits.count
     kept = order.trial

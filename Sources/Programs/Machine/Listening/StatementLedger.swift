@@ -55,7 +55,8 @@ struct StatementLedger {
       report.exits.append(ProcessExit(process: host.index, at: now, uptime: uptime, reason: reason, detail: detail))
     }
     if let detail = statements.finish {
-      report.finished.append(ProcessExit(process: host.index, at: now, uptime: uptime, reason: .workDone, detail: detail))
+      report.finished.append(
+        ProcessExit(process: host.index, at: now, uptime: uptime, reason: .workDone, detail: detail))
     }
     for scrape in statements.scrapes { take(scrape, of: host, at: now - scrape.age, &report.exported) }
     let lead = host.wall - Instant(nanoseconds: now.unixNanoseconds)

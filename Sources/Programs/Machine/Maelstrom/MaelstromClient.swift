@@ -9,16 +9,14 @@ import FaultlineWorkloads
 final class MaelstromClient: HostRole {
   /// The message for a function (https://github.com/jepsen-io/maelstrom/blob/main/doc/workloads.md).
   private struct Request: Sendable {
-    enum Kind: String { case any = "any value", number = "a number", list = "an array", map = "an object" }
-
     let function: Function
     let type: String
     /// The member that has the operation's value.
     let argument: String?
     /// The member of the reply that has the result.
-    let result: (name: String, kind: Kind)?
+    let result: String?
 
-    init(_ function: Function, _ type: String, argument: String? = nil, result: (name: String, kind: Kind)? = nil) {
+    init(_ function: Function, _ type: String, argument: String? = nil, result: String? = nil) {
       self.function = function
       self.type = type
       self.argument = argument
@@ -27,23 +25,23 @@ final class MaelstromClient: HostRole {
   }
 
   private static let requests = [
-    Request(.echo, "echo", argument: "echo", result: ("echo", .any)),
-    Request(.generate, "generate", result: ("id", .any)),
+    Request(.echo, "echo", argument: "echo", result: "echo"),
+    Request(.generate, "generate", result: "id"),
     Request(.broadcast, "broadcast", argument: "message"),
-    Request(.readMessages, "read", result: ("messages", .list)),
+    Request(.readMessages, "read", result: "messages"),
     Request(.addElement, "add", argument: "element"),
-    Request(.readSet, "read", result: ("value", .list)),
+    Request(.readSet, "read", result: "value"),
     Request(.addAmount, "add", argument: "delta"),
-    Request(.readCounter, "read", result: ("value", .number)),
-    Request(.get, "read", result: ("value", .any)),
+    Request(.readCounter, "read", result: "value"),
+    Request(.get, "read", result: "value"),
     Request(.put, "write", argument: "value"),
     Request(.cas, "cas", argument: "to"),
-    Request(.send, "send", argument: "msg", result: ("offset", .number)),
-    Request(.poll, "poll", result: ("msgs", .map)),
+    Request(.send, "send", argument: "msg", result: "offset"),
+    Request(.poll, "poll", result: "msgs"),
     Request(.commitOffsets, "commit_offsets"),
-    Request(.listOffsets, "list_committed_offsets", argument: "keys", result: ("offsets", .map)),
-    Request(.listTransaction, "txn", argument: "txn", result: ("txn", .list)),
-    Request(.registerTransaction, "txn", argument: "txn", result: ("txn", .list)),
+    Request(.listOffsets, "list_committed_offsets", argument: "keys", result: "offsets"),
+    Request(.listTransaction, "txn", argument: "txn", result: "txn"),
+    Request(.registerTransaction, "txn", argument: "txn", result: "txn"),
   ]
 
   static let functions = requests.map(\.function)
@@ -116,7 +114,9 @@ final class MaelstromClient: HostRole {
     watchAt = plan.isReplicated ? host.clock + Self.readInterval : .never
   }
 
-  private func send(_ operation: Operation, to node: Int, for id: RequestID?, timeout: Nanoseconds? = nil, on host: MachineHost) {
+  private func send(
+    _ operation: Operation, to node: Int, for id: RequestID?, timeout: Nanoseconds? = nil, on host: MachineHost
+  ) {
     guard let request = Self.requests.first(where: { $0.function == operation.function }) else {
       preconditionFailure("a scenario has only functions that its client has")
     }
@@ -130,7 +130,8 @@ final class MaelstromClient: HostRole {
     calls.insert(
       Call(
         number: lastCall, id: id, operation: operation, request: request, node: node, sentAt: host.clock,
-        deadline: deadline, offsets: body["offsets"]), at: calls.indices.partitioningIndex { calls[$0].deadline > deadline })
+        deadline: deadline, offsets: body["offsets"]),
+      at: calls.indices.partitioningIndex { calls[$0].deadline > deadline })
     host.send(
       LineMessage(.request, from: host.name, to: plan.names[node], body), to: Endpoint(NodeID(UInt32(node))))
   }
@@ -147,9 +148,10 @@ final class MaelstromClient: HostRole {
       return end(call, Self.outcome(ofError: line.body, call.request.function), on: host)
     }
     let result = call.request.result
-    let value = result.flatMap { line.body[$0.name] }
-    guard line.type == "\(call.request.type)_ok", result.map({ Self.fits(value, $0.kind) }) ?? true else {
-      let member = result.map { ", and \($0.kind.rawValue) in `\($0.name)`" } ?? ""
+    let value = result.flatMap { line.body[$0] }
+    let shape = ResultShape(of: call.request.function)
+    guard line.type == "\(call.request.type)_ok", result == nil || value.map(shape.fits) == true else {
+      let member = result.map { ", and \(shape.rawValue) in `\($0)`" } ?? ""
       problem =
         "answered a request `\(call.request.type)` with \(line.body.json); "
         + "expected the type `\(call.request.type)_ok`\(member)"
@@ -160,13 +162,6 @@ final class MaelstromClient: HostRole {
     }
     memories[call.id == nil ? call.node : nil, default: plan.memory].remember(call.operation, .ok(value))
     end(call, .ok(value), on: host)
-  }
-
-  private static func fits(_ value: Value?, _ kind: Request.Kind) -> Bool {
-    switch (kind, value) {
-    case (.any, .some), (.number, .integer), (.list, .list), (.map, .map): true
-    default: false
-    }
   }
 
   private static func outcome(ofError body: Value, _ function: Function) -> Outcome {

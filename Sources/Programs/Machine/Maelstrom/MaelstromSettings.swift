@@ -160,7 +160,8 @@ extension MaelstromSettings: ProcessSettings {
     // The protocol cannot say that a key is expected to be absent.
     requests?.source.adapt = { operation, _, _ in if operation.expected == .null { operation.expected = 0 } }
     let routes = nodes.indices.map { Route(client: nodes.count, server: $0) }
-    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) { index, variant in
+    var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
+      index, variant in
       let client = index - nodes.count
       if client < 0 { return MaelstromNode(variant ?? own[index] ?? program, shared) }
       if client < shared.clients { return MaelstromClient(number: client, shared) }

@@ -29,7 +29,10 @@ final class EventualCommand: HostTask {
   /// Returns whether the report has the result.
   func follow(_ simulation: inout MachineSimulation, _ hosts: [MachineHost], _ context: SettleContext) -> Bool {
     let host = context.nodes.map { hosts[$0] }.first { check.node == nil || check.node == $0.name }
-    let result = if let host { attempt(on: host, &simulation) } else { SettleReport.CommandResult?.some(.couldNotRun("its node is absent")) }
+    let result =
+      if let host { attempt(on: host, &simulation) } else {
+        SettleReport.CommandResult?.some(.couldNotRun("its node is absent"))
+      }
     hosts[0].ledger.report.commands[check] = result
     return result != nil
   }

@@ -18,11 +18,14 @@ struct NodeWatch {
     let exits = allExits.filter { $0.process == host.index }
     // A job that is restarted after each success is down most of the time.
     guard exits.last?.reason != .workDone, !host.hasFinished else { return nil }
-    if let last = exits.last, last.reason == .failure, let failure = instability(after: last, exits, at: now, context) {
+    if let last = exits.last, last.reason == .failure,
+      let failure = instability(after: last, exits, at: now, context)
+    {
       return checksCrashLoop ? failure : nil
     }
     let obstacle =
-      host.role == nil ? "it was down" : (host.role as? ServerNode)?.recoveryObstacle(on: host, hasClients: hasClients)
+      host.role == nil
+      ? "it was down" : (host.role as? ServerNode)?.recoveryObstacle(on: host, hasClients: hasClients)
     return obstacle.map {
       .init(
         .serviceRecovers, "\(host.name) was not back after \(context.patience.limitText) without a fault: \($0)",
@@ -31,7 +34,9 @@ struct NodeWatch {
   }
 
   /// A restarted server is stable once it has run twice as long as before its last exit.
-  private func instability(after last: ProcessExit, _ exits: [ProcessExit], at now: Instant, _ context: SettleContext)
+  private func instability(
+    after last: ProcessExit, _ exits: [ProcessExit], at now: Instant, _ context: SettleContext
+  )
     -> SettleReport.Failure?
   {
     let unprovoked = exits.count { $0.reason == .failure && $0.at > context.healedAt }

@@ -36,6 +36,8 @@ struct ProbeQueue {
   private static let fewestAttempts = 2
   /// After so many entries have failed on a route, its other entries are dropped.
   private static let mostFailuresOfRoute = 3
+  /// A write that changes nothing is followed by another one at once, up to this many times in a run.
+  private static let mostNoOps = 200
 
   private let hosts: [MachineHost]
   private let timeout: Nanoseconds
@@ -45,6 +47,7 @@ struct ProbeQueue {
   private var attempts = 0
   private var patience: Patience?
   private var retryAt = Instant.zero
+  private var noOps = 0
   private var reconnected: Set<Int> = []
   private var failures: [Route: Int] = [:]
 
@@ -80,7 +83,8 @@ struct ProbeQueue {
       made.operation.server = route.server.map { hosts[$0].name }
       let least = entry.isFinalRead ? Self.shortestReadTimeout : .zero
       let probe = Probe(
-        request: RequestID(made.number), operation: made.operation, timeout: max(timeout, least, own.backoff(at: now)),
+        request: RequestID(made.number), operation: made.operation,
+        timeout: max(timeout, least, own.backoff(at: now)),
         reconnects: reconnected.insert(route.client).inserted)
       inFlight = (probe, now)
       hosts[route.client].probe = probe
@@ -92,13 +96,16 @@ struct ProbeQueue {
 
   private mutating func take(_ outcome: Outcome, of probe: Probe, sentAt: Instant, now: Instant) {
     guard let entry = entries.first, let patience else { preconditionFailure("a probe belongs to the first entry") }
+    if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.mostNoOps { return noOps += 1 }
     if ledger.isSuccess(outcome, of: probe.operation) {
       if entry.isFinalRead { ledger.report.finalReads += 1 }
       return finishEntry()
     }
     let route = entry.routes[attempts % entry.routes.count]
-    reconnected.remove(route.client)
     attempts += 1
+    // Restarting a client is expensive, and most clients reconnect by themselves after an error.
+    let isPowerOfTwo = attempts.nonzeroBitCount == 1
+    if isPowerOfTwo || patience.isOver(at: patience.nextAttempt(after: now)) { reconnected.remove(route.client) }
     // After one entry has used up the limit, the others do not wait again.
     let isLate = patience.isOver(at: sentAt) || !failures.isEmpty
     let isHungTest = probe.operation.function == .test

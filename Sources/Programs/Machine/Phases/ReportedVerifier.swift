@@ -79,11 +79,14 @@ final class ReportedVerifier: ServiceVerifier {
   /// nil if the clients gave up long before the limit. The run then lacks evidence, but shows no violation.
   private func failure(of subject: ServiceLedger.Subject, _ context: SettleContext) -> SettleReport.Failure? {
     let patience = context.patience
-    guard let last = ledger[subject].failure, last.invokedAt - patience.start >= patience.limit / 2 else { return nil }
+    guard let last = ledger[subject].failure, last.invokedAt - patience.start >= patience.limit / 2 else {
+      return nil
+    }
     let detail =
       "no \(subject.words) succeeded in \(patience.limitText) without a fault; "
       + "the last error was: \(last.outcome?.error ?? "none")"
-    var failure = SettleReport.Failure(.serviceRecovers, hosts[0].secrets.sanitized(detail), hasWorked: ledger[subject].hasWorked)
+    var failure = SettleReport.Failure(
+      .serviceRecovers, hosts[0].secrets.sanitized(detail), hasWorked: ledger[subject].hasWorked)
     let client = hosts[last.client]
     let isConnected = !client.network.stack.connections.isEmpty && !hasHalfOpenConnection(last.client)
     let hasDialed = ledger.lastDials[last.client].map { $0 >= context.healedAt } ?? false

@@ -79,7 +79,8 @@ final class RunPhases {
       life.template?.stopDrivers()
       return .healing
     case .healing:
-      guard let healedAt = simulation.healedAt, haveActionsEnded(&simulation), haveOperationsEnded(at: simulation.now)
+      guard let healedAt = simulation.healedAt, haveActionsEnded(&simulation),
+        haveOperationsEnded(at: simulation.now)
       else { return nil }
       return .settling(beginSettling(&simulation, healedAt: healedAt))
     case .settling(let context):
@@ -120,7 +121,8 @@ final class RunPhases {
     // The timeout kills a hung test, and its connections with it.
     if workload.operations.base is TestRuns, clientWaits.isEmpty, now - oldest.invokedAt >= workload.timeout / 2 {
       let analysis = WaitAnalysis(hosts)
-      clientWaits = analysis.halfOpen.isEmpty ? [analysis.describe(hosts[oldest.client])].compactMap(\.self) : analysis.halfOpen
+      clientWaits =
+        analysis.halfOpen.isEmpty ? [analysis.describe(hosts[oldest.client])].compactMap(\.self) : analysis.halfOpen
     }
     return false
   }
@@ -129,7 +131,9 @@ final class RunPhases {
 
   private func beginSettling(_ simulation: inout MachineSimulation, healedAt: Instant) -> SettleContext {
     let exits = simulation.checker.processes?.exits ?? []
-    let present = (simulation.healedCore ?? Array(scenario.cluster.nodes.indices)).filter { !life.absent.contains($0) }
+    let present = (simulation.healedCore ?? Array(scenario.cluster.nodes.indices)).filter {
+      !life.absent.contains($0)
+    }
     // A server is right to refuse to start with damaged files.
     let refusing = present.filter { node in
       hosts[node].isDamaged && exits.contains { $0.process == node && $0.reason == .diskError }
@@ -145,7 +149,8 @@ final class RunPhases {
       commands.append(EventualCommand(check, start: simulation.now))
     }
     let isRealTime = scenario.cluster.program.processes?.isRealTime == true
-    let limit = isRealTime && scenario.settle.limit == SettlePlan().limit ? Self.realTimeLimit : scenario.settle.limit
+    let limit =
+      isRealTime && scenario.settle.limit == SettlePlan().limit ? Self.realTimeLimit : scenario.settle.limit
     let bound = scenario.recovery?.bound ?? .zero
     let patience = Patience(start: simulation.now, limit: max(limit, bound), measuredTime: bound)
     return SettleContext(healedAt: healedAt, nodes: nodes, patience: patience)

@@ -95,6 +95,12 @@ final class ServiceLedger {
     return operation.function == .acquire && error.hasPrefix("conflict")
   }
 
+  /// Whether a write had nothing to change, and so does not show that the system accepts writes.
+  static func isNoOp(_ operation: Operation, _ outcome: Outcome) -> Bool {
+    let isRefusedTransfer = operation.function == .transfer && outcome.value == .truth(false)
+    return outcome.kind == .ok && (isRefusedTransfer || operation.function == .addAmount && operation.value == 0)
+  }
+
   func begin(_ operation: Operation, _ request: RequestID, by client: Int, at now: Instant) {
     open[request] = Attempt(operation: operation, client: client, invokedAt: now)
     if request.rawValue < RequestID.firstFinal { nextNumber = max(nextNumber, request.rawValue + 1) }
@@ -107,7 +113,10 @@ final class ServiceLedger {
     witness?.observe(attempt.operation, invokedAt: attempt.invokedAt, outcome)
     let operation = attempt.operation
     // Some operations succeed without any request, such as the release of a lock that the client does not hold.
-    guard let workload, !workload.isGenerated || workload.probedFunctions.contains(operation.function) else { return }
+    guard let workload, !workload.isGenerated || workload.probedFunctions.contains(operation.function) else {
+      return
+    }
+    guard !Self.isNoOp(operation, outcome) else { return }
     let hasSucceeded = isSuccess(outcome, of: operation)
     if hasSucceeded { successes += 1 }
     attempt.outcome = outcome
@@ -124,7 +133,8 @@ final class ServiceLedger {
 
   /// The operations of a crashed client never end.
   func dropOperations(of client: Int) {
-    for (request, attempt) in open.sorted(by: { $0.key.rawValue < $1.key.rawValue }) where attempt.client == client {
+    for (request, attempt) in open.sorted(by: { $0.key.rawValue < $1.key.rawValue }) where attempt.client == client
+    {
       open[request] = nil
       last = (request, .unknown("the client crashed"))
     }

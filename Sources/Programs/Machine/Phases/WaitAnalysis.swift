@@ -40,7 +40,8 @@ struct WaitAnalysis {
   private func blockedProcesses(of host: MachineHost) -> String? {
     // A shell that waits for its child says nothing.
     let blocked = (host.virtual?.processes ?? []).filter { ![[], ["wait4"]].contains($0.blockingCalls) }
-    let clauses = Set(blocked.map { "\(host.secrets.sanitized($0.name)) waits in \($0.blockingCalls.listed)" }).sorted()
+    let clauses = Set(blocked.map { "\(host.secrets.sanitized($0.name)) waits in \($0.blockingCalls.listed)" })
+      .sorted()
     return clauses.isEmpty ? nil : clauses.prefix(Self.mostProcesses).joined(separator: ", ")
   }
 }

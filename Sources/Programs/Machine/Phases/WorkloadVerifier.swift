@@ -66,7 +66,9 @@ final class WorkloadVerifier: ServiceVerifier {
   private func serverProbe(on route: Route) -> ProbeQueue.Entry {
     let subject = route.server.map { ServiceLedger.Subject.server(hosts[$0].name) } ?? .cluster
     return ProbeQueue.Entry(subject: subject, routes: [route]) { [unowned self] attempt in
-      guard workload.hasPlainReads, !reads.isEmpty else { return generate { $0.function == workload.probedFunctions[0] } }
+      guard workload.hasPlainReads, !reads.isEmpty else {
+        return generate { $0.function == workload.probedFunctions[0] }
+      }
       // Another key for each attempt, so that a dead key does not look like a dead server.
       return (ledger.nextNumber, reads[attempt % reads.count])
     }
@@ -100,7 +102,8 @@ final class WorkloadVerifier: ServiceVerifier {
         if !patience.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
           stage = .waitingToRead(until: patience.nextAttempt(after: now))
         } else {
-          queue.append(ledger.unproven(since: context.healedAt).compactMap { probe(for: $0, since: context.healedAt) })
+          queue.append(
+            ledger.unproven(since: context.healedAt).compactMap { probe(for: $0, since: context.healedAt) })
           stage = .probingWrites
         }
       case .probingWrites: return true
@@ -112,7 +115,8 @@ final class WorkloadVerifier: ServiceVerifier {
   /// Some checkers expect the first final reads to be complete, although earlier reads may be stale.
   private var replicationPause: Nanoseconds {
     let isReplicated = scenario.cluster.nodes.count > 1
-    return isReplicated && !reads.isEmpty && !(workload is Register) ? max(.seconds(1), scenario.duration / 10) : .zero
+    return isReplicated && !reads.isEmpty && !(workload is Register)
+      ? max(.seconds(1), scenario.duration / 10) : .zero
   }
 
   private var comparesReplicas: Bool { scenario.expectations.contains(.equalReplicas) }

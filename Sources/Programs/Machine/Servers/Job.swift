@@ -80,7 +80,8 @@ final class Job {
       lines.last { !$0.allSatisfy(\.isWhitespace) }.map {
         ", and wrote “\(host.secrets.sanitized($0).prefix(300))”"
       } ?? ""
-    return Result(output: lines, failure: failure.map { "`\(command.line.prefix(80))` \($0)\(last)" }, isMissing: isMissing)
+    return Result(
+      output: lines, failure: failure.map { "`\(command.line.prefix(80))` \($0)\(last)" }, isMissing: isMissing)
   }
 }
 

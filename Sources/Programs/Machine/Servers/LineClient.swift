@@ -114,7 +114,9 @@ final class LineClient: HostRole {
       "server": .text(call.server),
     ]
     if settings.passesContext { line["traceparent"] = .text(TraceReceiver.context(of: call.request)) }
-    line["probe"] = call.probe.map { .map(["timeout_ns": .integer($0.timeout.count), "reconnect": .truth($0.reconnects)]) }
+    line["probe"] = call.probe.map {
+      .map(["timeout_ns": .integer($0.timeout.count), "reconnect": .truth($0.reconnects)])
+    }
     line["key"] = operation.key
     line["value"] = call.argument ?? operation.value
     line["expected"] = operation.expected
@@ -155,6 +157,11 @@ final class LineClient: HostRole {
 
   private static func success(of call: Call, _ value: Value?) throws -> Outcome {
     let function = call.operation.function
+    let shape = ResultShape(of: function)
+    // Go encodes an empty slice or map as null.
+    if let value, value != .null || shape == .number, !shape.fits(value) {
+      throw malformed(call, "found \(value.json.prefix(200)); expected \(shape.rawValue)")
+    }
     switch (function, value) {
     case (.cas, .truth(let isEqual)): return isEqual ? .ok() : .mismatch
     case (.cas, _), (.get, nil):

@@ -87,7 +87,9 @@ final class ServerNode: HostRole {
   func recoveryObstacle(on host: MachineHost, hasClients: Bool) -> String? {
     guard phase == .running else { return obstacle(on: host) }
     let stack = host.network.stack
-    if let port = settings.readiness?.port, stack.listener(on: port) == nil { return "nothing listened on port \(port)" }
+    if let port = settings.readiness?.port, stack.listener(on: port) == nil {
+      return "nothing listened on port \(port)"
+    }
     if awaitsHealth { return "the health check \(lastFailure ?? "had not ended")" }
     // Many servers write the line only at their first start.
     if awaitedLine != nil { return hasClients && stack.acceptsConnections ? nil : obstacle(on: host) }
@@ -100,7 +102,9 @@ final class ServerNode: HostRole {
   /// Makes the server pass its health check once more. Returns false if there is nothing to repeat.
   func repeatChecks(includingReadiness: Bool) -> Bool {
     guard phase == .running else { return false }
-    if includingReadiness, check == nil { check = settings.readiness?.command.map { Job($0, timeout: Self.checkTimeout) } }
+    if includingReadiness, check == nil {
+      check = settings.readiness?.command.map { Job($0, timeout: Self.checkTimeout) }
+    }
     healthCheck?.skipPause()
     awaitsHealth = healthCheck != nil
     // Minutes of retries at the usual pace would start thousands of processes.
@@ -154,7 +158,8 @@ final class ServerNode: HostRole {
     if hasWorked, [.finish, .retry].contains(settings.onExit) {
       (processes, phase, host.hasFinished) = ([], .finished, true)
       (check, lateCheck, leaderCheck, healthCheck) = (nil, nil, nil, nil)
-      host.statements.finish = "\(end)" + (host.recentOutput.last.map { " after writing “\($0.prefix(300))”" } ?? "")
+      host.statements.finish =
+        "\(end)" + (host.recentOutput.last.map { " after writing “\($0.prefix(300))”" } ?? "")
       return host.note("the command has finished")
     }
     let mayExit = settings.onExit == .restart || settings.onExit == .retry && end != .exited(0)

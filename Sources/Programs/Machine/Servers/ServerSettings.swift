@@ -261,7 +261,9 @@ extension ServerSettings: ProcessSettings {
       setup.number = (index - nodes.count) / clients.count
       setup.choosesServers = !namesServers
       setup.passesContext = passesContext
-      guard workload.isGenerated else { return ReportingClient(setup, workload, stopsEarly: scenario.workload?.stop != .zero + scenario.duration) }
+      guard workload.isGenerated else {
+        return ReportingClient(setup, workload, stopsEarly: scenario.workload?.stop != .zero + scenario.duration)
+      }
       return setup.client.staysAlive ? LineClient(setup, workload) : CommandClient(setup, workload)
     }
     plan.startUp = life.startUp

@@ -92,7 +92,9 @@ final class TemplateRun {
   }
 
   /// The planned duration is over. Running commands go on, and no further driver starts.
-  func stopDrivers() { if case .driving = phase, command(.singleton, .eventually, .finally) == nil { phase = .over } }
+  func stopDrivers() {
+    if case .driving = phase, command(.singleton, .eventually, .finally) == nil { phase = .over }
+  }
 
   var runningCommand: Command? { running.first?.command }
 

@@ -25,7 +25,8 @@ package final class SharedVolume {
   /// One of its machines has lost its power. Returns a sentence for each loss.
   ///
   /// - Parameter isInUse: whether another one still runs. That one may have read the unsynced changes, so they have to stay.
-  package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String] {
+  package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String]
+  {
     guard !isInUse else {
       wasSpared = wasSpared || disk.hasUnsyncedChanges
       return []
@@ -33,7 +34,9 @@ package final class SharedVolume {
     hasLostPower = true
     disk.endProcesses()
     let prefix = "in the volume \(name), "
-    return disk.losePower(keeping: survival, mayLose: mayLose.map { test in { test(prefix + $0) } }).map { prefix + $0 }
+    return disk.losePower(keeping: survival, mayLose: mayLose.map { test in { test(prefix + $0) } }).map {
+      prefix + $0
+    }
   }
 }
 

@@ -58,7 +58,9 @@ extension Simulation {
       faults.records[fault.index].occurrences[fault.occurrence].failure = nil
     }
     faults.active.append(fault)
-    write("(the interrupted action “\(fault.action.kind)” resumes)", isHighlighted: true, by: progress.turns[0][0].index)
+    write(
+      "(the interrupted action “\(fault.action.kind)” resumes)", isHighlighted: true, by: progress.turns[0][0].index
+    )
     update(fault)
     queue.push(.faultPhaseEnds(fault.number), at: now)
     queue.push(.faultEnds(fault.number), at: now + limit)

@@ -1,0 +1,30 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorkloads
+
+/// The JSON type of an operation's result. Checkers read another type as an empty result, so clients reject it first.
+enum ResultShape: String {
+  case any = "any value"
+  case number = "a number"
+  case optionalNumber = "a number or null"
+  case list = "an array"
+  case map = "an object"
+
+  init(of function: Function) {
+    switch function {
+    case .readCounter, .send, .putWatched: self = .number
+    case .dequeue, .deleteWatched: self = .optionalNumber
+    case .readMessages, .readSet, .listTransaction, .registerTransaction, .readBalances, .drain: self = .list
+    case .poll, .listOffsets, .watch: self = .map
+    default: self = .any
+    }
+  }
+
+  func fits(_ value: Value) -> Bool {
+    switch (self, value) {
+    case (.any, _), (.number, .integer), (.optionalNumber, .integer), (.optionalNumber, .null): true
+    case (.list, .list), (.map, .map): true
+    default: false
+    }
+  }
+}
