@@ -9,7 +9,7 @@ chmod 755 "$out"
 cp "$1" "$out/faultline"
 cd "$(dirname "$0")/../../scenarios/servers"
 go build -trimpath -o kv/kv kv/main.go
-options=(run "$part" --format json --quiet --artifacts none)
+options=(run "$part" --format json --quiet --artifacts none --no-diagnosis)
 
 # Another folder with newer files, less free space, an evicted page cache, other variables and limits, and another user.
 disturbed() {

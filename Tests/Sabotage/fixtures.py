@@ -87,8 +87,12 @@ def scenario(cell):
         workload["think"] = "100ms"
     if cell.workload in ("register", "lin-kv", "kafka"):
         workload["keys"] = 3
+    if cell.workload in ("list-append", "rw-register"):
+        # Transactions that never use a key at the same time are inconclusive.
+        workload |= {"active_keys": 1, "clients": 3}
     settings = {"duration": "2s", "workload": workload}
-    if cell.command in ("run", "sweep"):
+    # A restart would end the hang.
+    if cell.command in ("run", "sweep") and cell.mode != "hangs-later":
         settings["faults"] = [{"at": "1s", "for": "100ms", "crash": "all"}]
     environment = {"SABOTAGE": cell.mode}
     restarts = cell.mode in RESTARTING_MODES

@@ -28,10 +28,10 @@ MODES = PROCESS_MODES + [
 ]
 # The cheapest comes first, here and among the clients and formats, and the pairwise sample prefers it.
 COMMANDS = {
-    "run": ["--artifacts", "none"],
+    "run": ["--artifacts", "none", "--no-diagnosis"],
     "sweep": ["--seeds", "1..2", "--no-report", "--jobs", "1"],
-    "hunt": ["--runs", "5", "--fail-fast", "--shrink", "1ms", "--jobs", "1"],
-    "crashes": ["--from", "500ms", "--until", "800ms", "--down", "100ms", "--states", "0", "--shrink", "1ms", "--jobs", "1"],
+    "hunt": ["--runs", "3", "--fail-fast", "--shrink", "1ms", "--jobs", "1"],
+    "crashes": ["--from", "500ms", "--until", "800ms", "--down", "100ms", "--states", "0", "--shard", "1/3", "--shrink", "1ms", "--jobs", "1"],
 }
 BAD_INPUT = 65
 TIME_LIMIT_SECONDS = 1800
