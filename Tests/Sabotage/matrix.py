@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Crosses gross failure modes of a server with every workload, client, file format and command, all with default expectations.
 
-No sabotaged cell may exit with 0, and the correct server (the mode `none`) has to pass every cell. The workloads and the built-in
+Every sabotaged cell has to exit with 1, and the correct server (the mode `none`) has to pass every cell. The workloads and the built-in
 clients come from `faultline schema`, and `faultline validate` decides which of them go together, so new ones join by themselves.
 """
 
@@ -31,7 +31,7 @@ COMMANDS = {
     "run": ["--artifacts", "none", "--no-diagnosis"],
     "sweep": ["--seeds", "1..2", "--no-report", "--jobs", "1"],
     "hunt": ["--runs", "3", "--fail-fast", "--shrink", "1ms", "--jobs", "1"],
-    "crashes": ["--from", "500ms", "--until", "800ms", "--down", "100ms", "--states", "0", "--shard", "1/3", "--shrink", "1ms", "--jobs", "1"],
+    "crashes": ["--from", "500ms", "--until", "1400ms", "--down", "100ms", "--states", "0", "--shard", "1/9", "--shrink", "1ms", "--jobs", "1"],
 }
 BAD_INPUT = 65
 TIME_LIMIT_SECONDS = 1800
@@ -128,7 +128,7 @@ def main():
             return print(*map(" ".join, cells), sep="\n")
         wrong = 0
         for number, (cell, (done, seconds)) in enumerate(zip(cells, pool.map(matrix.run, cells)), 1):
-            is_right = done.returncode in ((0,) if cell.mode == "none" else (1, 2))
+            is_right = done.returncode == (0 if cell.mode == "none" else 1)
             wrong += not is_right
             print(f"{number}/{len(cells)}", *cell, f"exit {done.returncode}, {seconds:.1f} s", "" if is_right else "WRONG\n" + done.stdout, flush=True)
     print(f"sabotage: {len(cells) - wrong} passed, {wrong} failed")

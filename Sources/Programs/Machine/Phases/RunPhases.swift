@@ -79,6 +79,8 @@ final class RunPhases {
       life.template?.stopDrivers()
       return .healing
     case .healing:
+      // The last test can wait ten minutes for a server in a crash loop.
+      backOffRestarts(&simulation, patience(from: begunAt))
       guard let healedAt = simulation.healedAt, haveActionsEnded(&simulation),
         haveOperationsEnded(at: simulation.now)
       else { return nil }
@@ -92,7 +94,7 @@ final class RunPhases {
       context.patience = context.patience.restarted(at: simulation.now)
       return .confirming(context)
     case .confirming(let context):
-      backOffRestarts(&simulation, context)
+      backOffRestarts(&simulation, context.patience)
       guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
       completeReport(context)
       return .complete
@@ -148,16 +150,19 @@ final class RunPhases {
     for case .eventually(let check) in scenario.expectations {
       commands.append(EventualCommand(check, start: simulation.now))
     }
+    return SettleContext(healedAt: healedAt, nodes: nodes, patience: patience(from: simulation.now))
+  }
+
+  private func patience(from start: Instant) -> Patience {
     let isRealTime = scenario.cluster.program.processes?.isRealTime == true
     let limit =
       isRealTime && scenario.settle.limit == SettlePlan().limit ? Self.realTimeLimit : scenario.settle.limit
     let bound = scenario.recovery?.bound ?? .zero
-    let patience = Patience(start: simulation.now, limit: max(limit, bound), measuredTime: bound)
-    return SettleContext(healedAt: healedAt, nodes: nodes, patience: patience)
+    return Patience(start: start, limit: max(limit, bound), measuredTime: bound)
   }
 
   private func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
-    backOffRestarts(&simulation, context)
+    backOffRestarts(&simulation, context.patience)
     if !isServing { isServing = verifier?.settle(&simulation, context) ?? true }
     commands.removeAll { $0.follow(&simulation, hosts, context) }
     let test = life.template?.runningCommand
@@ -172,8 +177,8 @@ final class RunPhases {
   }
 
   /// A crash loop would otherwise cost hundreds of starts.
-  private func backOffRestarts(_ simulation: inout MachineSimulation, _ context: SettleContext) {
-    simulation.setRestartDelay(max(scenario.cluster.restartAfter, context.patience.backoff(at: simulation.now)))
+  private func backOffRestarts(_ simulation: inout MachineSimulation, _ patience: Patience) {
+    simulation.setRestartDelay(max(scenario.cluster.restartAfter, patience.backoff(at: simulation.now)))
   }
 
   /// Whether all nodes are back, or the report names those that have missed the limit.
