@@ -20,8 +20,8 @@ final class Hunt {
       verdict = result.verdict
       // The last one says why a run has ended early, and the others only that it has.
       let doubts = result.findings.filter { $0.outcome == .inconclusive }
-      let liveness = doubts.first { $0.name == Finding.liveness }
-      let doubt = liveness ?? (result.stop == .reached ? doubts.first : doubts.last)
+      let outage = doubts.first { [Finding.liveness, Finding.service].contains($0.name) }
+      let doubt = outage ?? (result.stop == .reached ? doubts.first : doubts.last)
       let otherwise = result.stop == .reached ? "no operation succeeded" : "the run did not end"
       let reason = doubt.map { "\($0.name): \($0.detail)" } ?? otherwise
       sentence = verdict == .pass ? "" : verdict == .inconclusive ? reason : result.sentence

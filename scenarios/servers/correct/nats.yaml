@@ -2,7 +2,7 @@
 faultline: 1
 name: nats
 description: A replicated stream of NATS JetStream, for hunts that should find nothing.
-duration: 20s
+duration: 28s
 cluster:
   nodes: 3
   program: server
@@ -14,9 +14,10 @@ cluster:
         jetstream {store_dir: /data}
         cluster {name: test, listen: "${ip}:6222", routes: [${peers|"nats://%name:6222"}]}
     leader: {from: new stream leader}
-    ready: {line: metadata leader}
+    ready: {port: 4222}
     client: {ready: nats, options: {replicas: 3}}
 network: {latency: 1ms..3ms}
-workload: {type: register, clients: 3, keys: 5, think: 500ms}
+# The first election takes up to nine seconds, and not every node logs its result.
+workload: {type: register, clients: 3, keys: 5, think: 500ms, start: 10s}
 # JetStream acknowledges writes before it syncs them, as ../nats-power.yaml shows.
 hunt: {without: [power]}
