@@ -73,17 +73,19 @@ struct EvidenceCollector {
     let allReads = history.operations.filter { [.read, .cas].contains($0.function) && $0.promise == .linearizable }
     let count = allReads.count { $0.outcome == .ok || $0.outcome == .mismatch }
     let begin = losses.map(\.from).max()?.nanoseconds ?? 0
-    let written = Set(
-      history.operations.lazy.filter { $0.function != .read && $0.outcome == .ok && $0.call < begin }.map(\.key))
-    guard let last = last(of: losses), !written.isEmpty else { return Evidence(.reads, count: count) }
+    let writes = history.operations.filter { $0.function != .read && $0.outcome == .ok }
+    // `LossWitness` can keep a key from being overwritten only once its write has been acknowledged.
+    let hasOldData = writes.contains { (processes == nil ? $0.call : $0.end) < begin }
+    guard let last = last(of: losses), hasOldData else { return Evidence(.reads, count: count) }
     // One probe is no substitute for final reads that the scenario has turned off.
     let lacksFinalReads =
       processes != nil && clients.scenario.workload.map { $0.isGenerated && !$0.hasFinalReads } == true
     let end = lacksFinalReads ? clients.scenario.duration.count : .max
-    let reads = allReads.filter { $0.call >= begin && $0.call < end && written.contains($0.key) }
     var back = (last.until ?? .never).nanoseconds
     // An action goes on after it has restarted its last server.
     if let start = processes?.lastServerStart.nanoseconds, start >= begin { back = min(back, start) }
+    let written = Set(writes.lazy.filter { $0.call < (processes == nil ? begin : back) }.map(\.key))
+    let reads = allReads.filter { $0.call >= begin && $0.call < end && written.contains($0.key) }
     // Simulated nodes have invariants for their disks. What a real one has lost no longer shows once it is overwritten.
     let overwrites = history.operations.filter {
       processes != nil && $0.call >= back && $0.outcome == .ok && [.write, .delete].contains($0.function)

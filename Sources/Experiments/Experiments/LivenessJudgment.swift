@@ -102,16 +102,12 @@ struct LivenessJudgment {
 }
 
 extension Scenario {
-  /// Runs the scenario without its faults; nil if it has none. Actions that stop no server stay, because they may set up the
-  /// cluster or submit its work.
+  /// Runs the scenario without its faults; nil if it has none.
   func baseline(seed: UInt64, lastingAtLeast length: Nanoseconds = .zero, while goesOn: @escaping () -> Bool)
     throws(Interrupted) -> RunResult?
   {
-    var baseline = self
-    baseline.faults.removeAll { $0.actions.contains { ($0.fault as? any Action)?.endsServers ?? true } }
-    guard baseline.faults.count < faults.count else { return nil }
+    guard var baseline = withoutFaults else { return nil }
     baseline.duration = max(duration, length)
-    baseline.choices = []
     return try Run(baseline, seed: seed, telemetry: .off).perform(progress: { _ in goesOn() })
   }
 }

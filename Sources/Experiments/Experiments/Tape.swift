@@ -1,4 +1,5 @@
 import FaultlinePrimitives
+import FaultlineScenarios
 
 /// The state of a run after a number of events.
 package struct Checkpoint: Hashable, Sendable {
@@ -13,7 +14,7 @@ package struct Checkpoint: Hashable, Sendable {
 package struct Tape: Hashable, Sendable {
   /// The number of events between two points at which a run can be compared, stopped or observed. It is small enough to
   /// react quickly to an interruption, even if single events are slow.
-  package static let slice: UInt64 = 5_000
+  package static let slice = eventsPerSlice
 
   package let version: String
   package let scenario: String

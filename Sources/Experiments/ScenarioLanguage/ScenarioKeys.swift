@@ -40,7 +40,13 @@ extension Scenario {
       "When an election begins and ends, for measures such as `election_time`: `{election: {from: loss, until: heard}}`."
     ).page("scenarios.md#expect")
     Key(
-      "expect", ["type": "array", "minItems": 1, "items": ScenarioSchema.expectation],
+      "expect",
+      [
+        "anyOf": [
+          ["type": "array", "minItems": 1, "items": ScenarioSchema.expectation],
+          ["type": "object", "required": ["eventually"]],
+        ]
+      ],
       "What must hold for the run to pass."
     ).otherwise("required for simulated programs").page("verdicts.md#default-expectations")
     Key("settle", \.settle, SettlePlan.keys.format, SettlePlan.keys.explanation)

@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineWorld
 
 /// A check that real programs get without asking for it. A scenario can opt out by its name.
 package enum DefaultCheck: String, CaseIterable, Sendable {
@@ -9,8 +10,21 @@ package enum DefaultCheck: String, CaseIterable, Sendable {
   case testEnds = "test-ends"
   /// A node does not finish because of a fault.
   case workerKeepsRunning = "worker-keeps-running"
+  /// A node that finishes without faults also finishes with them.
+  case jobFinishes = "job-finishes"
   /// A hunt in a cluster with a leader sees a leader change.
   case failover
+}
+
+extension Scenario {
+  /// The scenario of a baseline run; nil if this one has no faults. Actions that stop no server stay, because they may set up the
+  /// cluster or submit its work.
+  package var withoutFaults: Scenario? {
+    var baseline = self
+    baseline.faults.removeAll { $0.actions.contains { ($0.fault as? any Action)?.endsServers ?? true } }
+    baseline.choices = []
+    return baseline.faults.count < faults.count ? baseline : nil
+  }
 }
 
 /// The section `settle` of a scenario: how a run of real programs ends.

@@ -97,6 +97,7 @@ struct MaelstromTests {
       ("refuses-reads", "broadcast", 2, "answered none of the reads"),
       ("storms", "broadcast", 1, "of the type `tell`"),
       ("storms-service", "echo", 1, "of the type `write`"),
+      ("loops", "echo", 1, "messages of the type `write` in reaction"),
       ("floods", "echo", 1, "50,000 messages within 100 ms, the last of the type `tell`"),
       ("invents-offsets", "kafka", 1, "returned 999999 as the committed offset"),
       ("invents-late", "broadcast", 1, "returned the element 999999"),

@@ -79,6 +79,67 @@ struct SettleTests {
     expect(try place.run(), exits: status)
   }
 
+  @Test("A job that hangs only under faults is a violation, and a delayed job or an idle worker is not")
+  func job() throws {
+    func workspace(_ command: String) throws -> Workspace {
+      try Workspace(
+        """
+        roles: {db: {server: {command: \(Self.redis), ready: {port: 6379}}},
+        job: {server: {after: db, on_exit: finish, command: '\(command)'}}}
+        """, "faults: [{at: 2s, for: 1s, crash: db}]")
+    }
+    let hung = try workspace("redis-cli -h db blpop nothing 5 || sleep 9999")
+    expect(try hung.run(), exits: 1, saying: "job-finishes", "Without faults, it finishes")
+    expect(try hung.run("settle.skip=job-finishes"), exits: 0)
+    expect(try workspace("redis-cli -h db blpop nothing 5 || sleep 60").run(), exits: 0)
+    expect(try workspace("sleep 9999").run(), exits: 0)
+  }
+
+  @Test("A lock that stays taken does not pass", arguments: [("", Int32(2)), ("ex 60", 0)])
+  func stuckLock(expiry: String, status: Int32) throws {
+    let place = try Workspace(
+      Self.cluster(client: "{ready: redis}"), "workload: {type: fenced-lock, clients: 2, think: 100ms, stop: 4s}",
+      "faults: [{at: 2s, run: {nodes: n1, command: redis-cli set lock nobody \(expiry)}}, {at: 3s, for: 1s, crash: n1}]"
+    )
+    expect(try place.run(), exits: status)
+  }
+
+  @Test("A server that refuses to start with damaged files is not blamed")
+  func damage() throws {
+    let place = try Workspace(
+      Self.cluster(onRestart: "exec sleep 9999"), Self.workload,
+      "faults: [{at: 4s, damage: {nodes: n1, path: '*.aof', how: truncate}}, {at: 5s, for: 1s, crash: n1}]")
+    expect(try place.run(), exits: 2, saying: "a fault had damaged the files of n1")
+  }
+
+  @Test("A client that never reconnects is not the server's bug, and keeps a hunt from passing")
+  func clientNeverReconnects() throws {
+    let client = """
+      trap '' PIPE
+      exec 3<>/dev/tcp/n1/6379
+      while sleep 0.5; do
+        echo '{"type": "invoke", "f": "read", "key": "k"}'
+        if echo ping >&3 && read -r -t 1 <&3; then echo '{"type": "ok", "value": null}'
+        else echo '{"type": "fail", "error": "closed"}'; exec 3<&-; fi
+      done
+      """
+    let place = try Workspace(
+      Self.cluster(client: "{command: bash /scenario/client.sh}"), "workload: {type: own, clients: 1}",
+      "settle: {within: 10s}", files: ["client.sh": client])
+    expect(try place.run("faults=[{at: 2s, for: 1s, crash: n1}]"), exits: 2, saying: "c1 never reconnected")
+    expect(try place.faultline("hunt", "run.yaml", "--runs", "4"), exits: 2)
+  }
+
+  @Test("Replicas may converge long after the heal", arguments: [("5m", Int32(0)), ("5s", 1)])
+  func lateConvergence(limit: String, status: Int32) throws {
+    let place = try Workspace(
+      """
+      nodes: 2, server: {ready: {port: 6379}, client: {ready: redis},
+      command: 'test ${name} = n1 || (sleep 60; redis-cli replicaof n1 6379) & \(Self.redis)'}
+      """, "workload: {type: register, clients: 2, keys: 2, think: 400ms}")
+    expect(try place.run("expect=[equal_replicas]", "settle.within=\(limit)"), exits: status)
+  }
+
   @Test("A test that hangs on a half-open connection is a violation that names the connection")
   func hungTest() throws {
     let place = try Workspace(

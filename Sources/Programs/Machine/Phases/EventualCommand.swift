@@ -7,7 +7,7 @@ final class EventualCommand: HostTask {
   private static let grace = Nanoseconds.seconds(1)
 
   private let check: EventualCheck
-  private let patience: Patience
+  private let schedule: RetrySchedule
   private var job: Job?
   private var begunAt = Instant.zero
   private var retryAt = Instant.zero
@@ -16,7 +16,7 @@ final class EventualCommand: HostTask {
 
   init(_ check: EventualCheck, start: Instant) {
     self.check = check
-    patience = Patience(start: start, limit: check.within)
+    schedule = RetrySchedule(start: start, limit: check.within)
   }
 
   private var command: ServerCommand {
@@ -40,12 +40,12 @@ final class EventualCommand: HostTask {
   private func attempt(on host: MachineHost, _ simulation: inout MachineSimulation) -> SettleReport.CommandResult? {
     let now = simulation.now
     if let result = exchange(&unread, with: nil) {
-      guard let failure = result.failure else { return .passed(after: now - patience.start) }
+      guard let failure = result.failure else { return .passed(after: now - schedule.start) }
       if result.isMissing { return .couldNotRun("on \(host.name), \(failure)") }
       lastFailure = failure
-      retryAt = patience.isOver(at: begunAt) ? .never : patience.nextAttempt(after: now)
+      retryAt = schedule.isOver(at: begunAt) ? .never : schedule.nextAttempt(after: now)
     }
-    guard retryAt != .never, now - patience.start < check.within + Self.grace else {
+    guard retryAt != .never, now - schedule.start < check.within + Self.grace else {
       let otherwise = job == nil ? "the node was down" : "`\(command.line.prefix(80))` did not end"
       host.ledger.report.waits += [WaitAnalysis([host]).describe(host)].compactMap { lastFailure == nil ? $0 : nil }
       job = nil

@@ -23,12 +23,17 @@ struct NodeWatch {
     {
       return checksCrashLoop ? failure : nil
     }
+    if context.jobs.contains(host.index) {
+      let detail =
+        "\(host.name) was still running \(context.schedule.limitText) after the heal. Without faults, it finishes"
+      return .init(.jobFinishes, detail)
+    }
     let obstacle =
       host.role == nil
       ? "it was down" : (host.role as? ServerNode)?.recoveryObstacle(on: host, hasClients: hasClients)
     return obstacle.map {
       .init(
-        .serviceRecovers, "\(host.name) was not back after \(context.patience.limitText) without a fault: \($0)",
+        .serviceRecovers, "\(host.name) was not back after \(context.schedule.limitText) without a fault: \($0)",
         hasWorked: host.life.serving.contains(host.index))
     }
   }
@@ -42,7 +47,7 @@ struct NodeWatch {
     let unprovoked = exits.count { $0.reason == .failure && $0.at > context.healedAt }
     let needed = max(Self.shortestStableTime, unprovoked > 0 ? last.uptime * 2 : .zero)
     let uptime = host.role == nil ? .zero : now - host.startedAt
-    guard uptime < needed, unprovoked >= Self.exitsOfLoop || !context.patience.isOver(at: now) else { return nil }
+    guard uptime < needed, unprovoked >= Self.exitsOfLoop || !context.schedule.isOver(at: now) else { return nil }
     return .init(
       .noCrashLoop, "\(host.name) exited \(unprovoked) times without a fault. The last time, it \(last.detail)")
   }

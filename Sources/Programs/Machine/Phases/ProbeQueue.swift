@@ -45,7 +45,7 @@ struct ProbeQueue {
   private var inFlight: (probe: Probe, sentAt: Instant)?
   /// These three belong to the first entry.
   private var attempts = 0
-  private var patience: Patience?
+  private var schedule: RetrySchedule?
   private var retryAt = Instant.zero
   private var noOps = 0
   private var reconnected: Set<Int> = []
@@ -63,7 +63,7 @@ struct ProbeQueue {
   mutating func append(_ more: [Entry]) { entries += more }
 
   /// Returns whether all entries are done.
-  mutating func advance(_ simulation: inout MachineSimulation, _ settling: Patience) -> Bool {
+  mutating func advance(_ simulation: inout MachineSimulation, _ settling: RetrySchedule) -> Bool {
     let now = simulation.now
     if let (probe, sentAt) = inFlight {
       guard let (request, outcome) = ledger.last, request == probe.request else { return false }
@@ -77,8 +77,8 @@ struct ProbeQueue {
         continue
       }
       // Thousands of final reads can take longer than the limit, so each has its own.
-      let own = patience ?? (entry.checksRoute ? settling : settling.restarted(at: now))
-      patience = own
+      let own = schedule ?? (entry.checksRoute ? settling : settling.restarted(at: now))
+      schedule = own
       let route = entry.routes[attempts % entry.routes.count]
       made.operation.server = route.server.map { hosts[$0].name }
       let least = entry.isFinalRead ? Self.shortestReadTimeout : .zero
@@ -95,9 +95,10 @@ struct ProbeQueue {
   }
 
   private mutating func take(_ outcome: Outcome, of probe: Probe, sentAt: Instant, now: Instant) {
-    guard let entry = entries.first, let patience else { preconditionFailure("a probe belongs to the first entry") }
+    guard let entry = entries.first, let schedule else { preconditionFailure("a probe belongs to the first entry") }
     if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.mostNoOps { return noOps += 1 }
-    if ledger.isSuccess(outcome, of: probe.operation) {
+    let awaitsLock = !entry.checksRoute && ServiceLedger.isLockTaken(probe.operation, outcome)
+    if ledger.isSuccess(outcome, of: probe.operation), !awaitsLock {
       if entry.isFinalRead { ledger.report.finalReads += 1 }
       return finishEntry()
     }
@@ -105,32 +106,35 @@ struct ProbeQueue {
     attempts += 1
     // Restarting a client is expensive, and most clients reconnect by themselves after an error.
     let isPowerOfTwo = attempts.nonzeroBitCount == 1
-    if isPowerOfTwo || patience.isOver(at: patience.nextAttempt(after: now)) { reconnected.remove(route.client) }
+    if isPowerOfTwo || schedule.isOver(at: schedule.nextAttempt(after: now)) { reconnected.remove(route.client) }
     // After one entry has used up the limit, the others do not wait again.
-    let isLate = patience.isOver(at: sentAt) || !failures.isEmpty
+    let isLate = schedule.isOver(at: sentAt) || !failures.isEmpty
     let isHungTest = probe.operation.function == .test
     guard isHungTest || isLate && attempts >= Self.fewestAttempts * entry.routes.count else {
-      retryAt = patience.nextAttempt(after: now)
+      retryAt = schedule.nextAttempt(after: now)
       return
     }
     failures[route, default: 0] += entry.checksRoute ? Self.mostFailuresOfRoute : 1
-    if !isHungTest { reportFailure(of: entry, probe.operation, outcome, patience) }
+    if !isHungTest { reportFailure(of: entry, probe.operation, outcome, schedule) }
     finishEntry()
   }
 
-  private func reportFailure(of entry: Entry, _ operation: Operation, _ outcome: Outcome, _ patience: Patience) {
+  private func reportFailure(of entry: Entry, _ operation: Operation, _ outcome: Outcome, _ schedule: RetrySchedule)
+  {
     let server = entry.isFinalRead ? operation.server.map { " on \($0)" } ?? "" : ""
     let detail =
-      "no \(entry.subject.words)\(server) succeeded in \(patience.limitText) without a fault; "
+      "no \(entry.subject.words)\(server) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(outcome.error ?? "none")"
     let hasWorked = ledger[entry.subject].hasWorked && ledger[.kind(.init(operation))].hasWorked
-    ledger.report.failures.append(.init(.serviceRecovers, detail, hasWorked: hasWorked))
+    var failure = SettleReport.Failure(.serviceRecovers, detail, hasWorked: hasWorked)
+    if ServiceLedger.isLockTaken(operation, outcome) { failure.excuse = "a client may still hold the lock" }
+    ledger.report.failures.append(failure)
   }
 
   private mutating func finishEntry() {
     entries.removeFirst()
     attempts = 0
-    patience = nil
+    schedule = nil
     retryAt = .zero
   }
 }

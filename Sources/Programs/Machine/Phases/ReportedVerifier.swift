@@ -40,8 +40,8 @@ final class ReportedVerifier: ServiceVerifier {
     inFlight.removeAll { ledger.open[$0].map { hasHalfOpenConnection($0.client) } ?? true }
     let isRunning = clients.contains { ($0.role as? ReportingClient)?.isRunning ?? true }
     if isRunning, !subjects.isEmpty || !inFlight.isEmpty {
-      guard context.patience.isOver(at: now) else {
-        throttle(by: context.patience.backoff(at: now))
+      guard context.schedule.isOver(at: now) else {
+        throttle(by: context.schedule.backoff(at: now))
         return false
       }
       ledger.report.failures += subjects.compactMap { failure(of: $0, context) } + hungOperation(context)
@@ -78,12 +78,12 @@ final class ReportedVerifier: ServiceVerifier {
 
   /// nil if the clients gave up long before the limit. The run then lacks evidence, but shows no violation.
   private func failure(of subject: ServiceLedger.Subject, _ context: SettleContext) -> SettleReport.Failure? {
-    let patience = context.patience
-    guard let last = ledger[subject].failure, last.invokedAt - patience.start >= patience.limit / 2 else {
+    let schedule = context.schedule
+    guard let last = ledger[subject].failure, last.invokedAt - schedule.start >= schedule.limit / 2 else {
       return nil
     }
     let detail =
-      "no \(subject.words) succeeded in \(patience.limitText) without a fault; "
+      "no \(subject.words) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(last.outcome?.error ?? "none")"
     var failure = SettleReport.Failure(
       .serviceRecovers, hosts[0].secrets.sanitized(detail), hasWorked: ledger[subject].hasWorked)
@@ -97,7 +97,7 @@ final class ReportedVerifier: ServiceVerifier {
   private func hungOperation(_ context: SettleContext) -> [SettleReport.Failure] {
     let open = ledger.open.sorted { ($0.value.invokedAt, $0.key.rawValue) < ($1.value.invokedAt, $1.key.rawValue) }
     let hung = open.map(\.value).filter {
-      $0.invokedAt - context.patience.start < context.patience.limit / 2 && !hasHalfOpenConnection($0.client)
+      $0.invokedAt - context.schedule.start < context.schedule.limit / 2 && !hasHalfOpenConnection($0.client)
     }
     return hung.prefix(1).map { attempt in
       let detail =

@@ -1,4 +1,5 @@
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineWorkloads
 import FaultlineWorld
@@ -10,7 +11,9 @@ struct SettleContext {
   let healedAt: Instant
   /// The nodes that have to come back.
   let nodes: [Int]
-  var patience: Patience
+  /// The nodes that have to finish, because they do without faults.
+  let jobs: [Int]
+  var schedule: RetrySchedule
 }
 
 /// Ends a run of real programs on a condition. After the planned duration, it extends the run until the faults have healed, the system
@@ -41,7 +44,7 @@ final class RunPhases {
   private var phase = Phase.faults
   private var begunAt = Instant.zero
   private var seenCompletions = 0
-  private var actionRetries: (patience: Patience, next: Instant)?
+  private var actionRetries: (schedule: RetrySchedule, next: Instant)?
   private var isServing = false
   private var commands: [EventualCommand] = []
   /// What processes were waiting for while the last operations of the workload were in flight.
@@ -80,7 +83,7 @@ final class RunPhases {
       return .healing
     case .healing:
       // The last test can wait ten minutes for a server in a crash loop.
-      backOffRestarts(&simulation, patience(from: begunAt))
+      backOffRestarts(&simulation, retrySchedule(from: begunAt))
       guard let healedAt = simulation.healedAt, haveActionsEnded(&simulation),
         haveOperationsEnded(at: simulation.now)
       else { return nil }
@@ -91,10 +94,10 @@ final class RunPhases {
       return .verifying(context)
     case .verifying(var context):
       guard verifier?.verify(&simulation, context) ?? true else { return nil }
-      context.patience = context.patience.restarted(at: simulation.now)
+      context.schedule = context.schedule.restarted(at: simulation.now)
       return .confirming(context)
     case .confirming(let context):
-      backOffRestarts(&simulation, context.patience)
+      backOffRestarts(&simulation, context.schedule)
       guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
       completeReport(context)
       return .complete
@@ -107,11 +110,11 @@ final class RunPhases {
   private func haveActionsEnded(_ simulation: inout MachineSimulation) -> Bool {
     guard simulation.canResumeActions, simulation.healedCore == nil else { return true }
     let now = simulation.now
-    let (patience, next) = actionRetries ?? (Patience(start: now, limit: Self.timeForActions), now)
-    guard !patience.isOver(at: now) else { return true }
+    let (schedule, next) = actionRetries ?? (RetrySchedule(start: now, limit: Self.timeForActions), now)
+    guard !schedule.isOver(at: now) else { return true }
     guard now >= next else { return false }
     simulation.resumeAction(within: Self.timeForActions)
-    actionRetries = (patience, patience.nextAttempt(after: now))
+    actionRetries = (schedule, schedule.nextAttempt(after: now))
     return false
   }
 
@@ -150,26 +153,34 @@ final class RunPhases {
     for case .eventually(let check) in scenario.expectations {
       commands.append(EventualCommand(check, start: simulation.now))
     }
-    return SettleContext(healedAt: healedAt, nodes: nodes, patience: patience(from: simulation.now))
+    let checksJobs = !scenario.settle.skipped.contains(.jobFinishes) && nodes.contains(where: mayBeUnfinishedJob)
+    let jobs = checksJobs ? BaselineJobs.nodes(of: scenario) : []
+    return SettleContext(
+      healedAt: healedAt, nodes: nodes, jobs: jobs, schedule: retrySchedule(from: simulation.now))
   }
 
-  private func patience(from start: Instant) -> Patience {
+  private func mayBeUnfinishedJob(_ node: Int) -> Bool {
+    let host = hosts[node]
+    return [.finish, .retry].contains(host.program.onExit) && !host.hasFinished && !host.hasServed
+  }
+
+  private func retrySchedule(from start: Instant) -> RetrySchedule {
     let isRealTime = scenario.cluster.program.processes?.isRealTime == true
     let limit =
       isRealTime && scenario.settle.limit == SettlePlan().limit ? Self.realTimeLimit : scenario.settle.limit
     let bound = scenario.recovery?.bound ?? .zero
-    return Patience(start: start, limit: max(limit, bound), measuredTime: bound)
+    return RetrySchedule(start: start, limit: max(limit, bound), measuredTime: bound)
   }
 
   private func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
-    backOffRestarts(&simulation, context.patience)
+    backOffRestarts(&simulation, context.schedule)
     if !isServing { isServing = verifier?.settle(&simulation, context) ?? true }
     commands.removeAll { $0.follow(&simulation, hosts, context) }
     let test = life.template?.runningCommand
-    guard test == nil || context.patience.isOver(at: simulation.now) else { return false }
+    guard test == nil || context.schedule.isOver(at: simulation.now) else { return false }
     guard isServing, commands.isEmpty, areNodesDecided(&simulation, context) else { return false }
     if let test {
-      let detail = "\(test.name) was still running after \(context.patience.limitText) without a fault"
+      let detail = "\(test.name) was still running after \(context.schedule.limitText) without a fault"
       ledger.report.failures.append(.init(.testEnds, detail))
       stuckNodes.append(test.node)
     }
@@ -177,8 +188,8 @@ final class RunPhases {
   }
 
   /// A crash loop would otherwise cost hundreds of starts.
-  private func backOffRestarts(_ simulation: inout MachineSimulation, _ patience: Patience) {
-    simulation.setRestartDelay(max(scenario.cluster.restartAfter, patience.backoff(at: simulation.now)))
+  private func backOffRestarts(_ simulation: inout MachineSimulation, _ schedule: RetrySchedule) {
+    simulation.setRestartDelay(max(scenario.cluster.restartAfter, schedule.backoff(at: simulation.now)))
   }
 
   /// Whether all nodes are back, or the report names those that have missed the limit.
@@ -190,7 +201,7 @@ final class RunPhases {
       let watch = NodeWatch(host: hosts[node], hasClients: verifier != nil, checksCrashLoop: checksCrashLoop)
       return watch.failure(exits, at: now, context).map { (node: node, failure: $0) }
     }
-    guard failures.isEmpty || context.patience.isOver(at: now) else { return false }
+    guard failures.isEmpty || context.schedule.isOver(at: now) else { return false }
     // A dead node explains the failed operations, and so comes first.
     ledger.report.failures.insert(contentsOf: failures.map(\.failure), at: 0)
     stuckNodes += failures.filter { $0.failure.check != .noCrashLoop }.map(\.node)

@@ -90,9 +90,13 @@ final class ServiceLedger {
   func isSuccess(_ outcome: Outcome, of operation: Operation) -> Bool {
     guard outcome.kind == .fail else { return outcome.kind == .ok }
     // A client with its own history reports a failed comparison in this way.
-    guard let error = outcome.error else { return operation.function == .cas && workload?.isGenerated == false }
-    // Another client may hold the lock until the end.
-    return operation.function == .acquire && error.hasPrefix("conflict")
+    guard outcome.error != nil else { return operation.function == .cas && workload?.isGenerated == false }
+    return Self.isLockTaken(operation, outcome)
+  }
+
+  /// Whether the server reported that another client holds the lock. That shows a live server, but not a working lock.
+  static func isLockTaken(_ operation: Operation, _ outcome: Outcome) -> Bool {
+    operation.function == .acquire && outcome.kind == .fail && outcome.error?.hasPrefix("conflict") == true
   }
 
   /// Whether a write had nothing to change, and so does not show that the system accepts writes.
@@ -121,7 +125,8 @@ final class ServiceLedger {
     if hasSucceeded { successes += 1 }
     attempt.outcome = outcome
     attempt.successesBefore = successes
-    var affected = [Subject.cluster, .kind(Kind(operation))]
+    var affected = [Subject.cluster]
+    if !Self.isLockTaken(operation, outcome) { affected.append(.kind(Kind(operation))) }
     if let server = outcome.server ?? operation.server { affected.append(.server(server)) }
     if let key = operation.key { affected.append(.key(key, Kind(operation))) }
     let slot: WritableKeyPath<Standing, Attempt?> = hasSucceeded ? \.success : \.failure
@@ -139,40 +144,4 @@ final class ServiceLedger {
       last = (request, .unknown("the client crashed"))
     }
   }
-}
-
-/// Makes sure that a restart is followed by a read of old data. If clients overwrote every key first, a loss could not show.
-///
-/// The witness is the key with the last acknowledged write, which is the most likely one to be lost. Until it has been read after
-/// the restart, clients read it instead of overwriting it.
-struct LossWitness {
-  private var lastWritten: Value?
-  private var lastWrittenBeforeCrash: Value?
-  private var unread: (key: Value, since: Instant)?
-
-  mutating func observeCrash() { lastWrittenBeforeCrash = lastWritten }
-
-  mutating func observeServerStart(at now: Instant) {
-    let candidate = exchange(&lastWrittenBeforeCrash, with: nil) ?? lastWritten
-    unread = (unread?.key ?? candidate).map { ($0, now) }
-  }
-
-  mutating func observe(_ operation: Operation, invokedAt: Instant, _ outcome: Outcome) {
-    guard outcome.kind == .ok else { return }
-    if Self.overwrites(operation) {
-      lastWritten = operation.key
-    } else if let unread, operation.key == unread.key, invokedAt >= unread.since {
-      self.unread = nil
-    }
-  }
-
-  /// The read that takes the place of an operation; nil if the operation can be sent.
-  func replacement(for operation: Operation) -> Operation? {
-    guard let key = unread?.key, operation.key == key, Self.overwrites(operation) else { return nil }
-    var read = Operation(.get, key: key)
-    read.server = operation.server
-    return read
-  }
-
-  private static func overwrites(_ operation: Operation) -> Bool { [.put, .delete].contains(operation.function) }
 }

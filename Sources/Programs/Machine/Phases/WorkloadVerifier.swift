@@ -31,7 +31,7 @@ final class WorkloadVerifier: ServiceVerifier {
   private var reads: [Operation] = []
   private var nextRead = RequestID.firstFinal
   /// The time that replicas have to converge; nil before the first round of final reads has ended.
-  private var convergence: Patience?
+  private var convergence: RetrySchedule?
 
   init(
     _ scenario: Scenario, _ plan: Scenario.WorkloadPlan, _ generator: Generator, seed: UInt64, hosts: [MachineHost],
@@ -60,7 +60,7 @@ final class WorkloadVerifier: ServiceVerifier {
       if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
       stage = .probingServers
     }
-    return queue.advance(&simulation, context.patience)
+    return queue.advance(&simulation, context.schedule)
   }
 
   private func serverProbe(on route: Route) -> ProbeQueue.Entry {
@@ -87,7 +87,7 @@ final class WorkloadVerifier: ServiceVerifier {
 
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     let now = simulation.now
-    while queue.advance(&simulation, context.patience) {
+    while queue.advance(&simulation, context.schedule) {
       switch stage {
       case .new: preconditionFailure("the system settles before it is verified")
       case .probingServers: stage = .waitingToRead(until: now + replicationPause)
@@ -97,10 +97,10 @@ final class WorkloadVerifier: ServiceVerifier {
         queue.append(finalReads)
         stage = .reading
       case .reading:
-        let patience = convergence ?? context.patience.restarted(at: now)
-        convergence = patience
-        if !patience.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
-          stage = .waitingToRead(until: patience.nextAttempt(after: now))
+        let schedule = convergence ?? context.schedule.restarted(at: now)
+        convergence = schedule
+        if !schedule.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
+          stage = .waitingToRead(until: schedule.nextAttempt(after: now))
         } else {
           queue.append(
             ledger.unproven(since: context.healedAt).compactMap { probe(for: $0, since: context.healedAt) })

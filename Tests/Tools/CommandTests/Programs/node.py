@@ -98,7 +98,10 @@ for line in sys.stdin:
         if mode == "asks-peers":
             send(nodes[nodes.index(name) - 1], type="write", msg_id=1, key=name, value=0)
             continue
-    if body["type"] == "write_ok" and mode == "storms-service":
+    if mode == "loops" and body["type"] in ("echo", "write_ok"):
+        for _ in range(100 if body["type"] == "echo" else 1):
+            send("seq-kv", type="write", msg_id=1, key=name, value=0)
+    elif body["type"] == "write_ok" and mode == "storms-service":
         for _ in range(2):
             send("seq-kv", type="write", msg_id=1, key=name, value=0)
     elif body["type"] == "write_ok":

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
 /// A time limit with exponential backoff, so that minutes of waiting for a dead system take only a few dozen attempts.
-struct Patience {
+struct RetrySchedule {
   private static let shortestPause = Nanoseconds.milliseconds(50)
   private static let longestBackoff = Nanoseconds.seconds(30)
   /// The number of attempts within the bound of `recovers`.
@@ -25,10 +25,10 @@ struct Patience {
     return min(now + pause, start + limit)
   }
 
-  func restarted(at now: Instant) -> Patience {
-    var patience = self
-    patience.start = now
-    return patience
+  func restarted(at now: Instant) -> RetrySchedule {
+    var schedule = self
+    schedule.start = now
+    return schedule
   }
 
   var limitText: String { HumanFormat.duration(limit.count) }

@@ -1,16 +1,18 @@
 import FaultlinePrimitives
-import FaultlineScenarios
 import FaultlineWorld
+
+/// The number of simulated events between two checks for progress or interruption.
+package let eventsPerSlice: UInt64 = 5_000
 
 extension Simulation where J: ProgramChecker {
   /// The number of events after which a caller gets control again. A single event of real processes can take seconds.
-  var eventsBetweenLooks: UInt64 { checker.processes == nil ? Tape.slice : 1 }
+  package var eventsBetweenLooks: UInt64 { checker.processes == nil ? eventsPerSlice : 1 }
 
   /// Like `run(until:budget:)`, but the caller can stop the simulation from time to time, because it may take hours. It does not go
   /// beyond its end.
   ///
   /// - Returns: nil if `goesOn` returned false.
-  mutating func run(until time: Instant, budget: UInt64 = .max, while goesOn: () -> Bool) -> StopReason? {
+  package mutating func run(until time: Instant, budget: UInt64 = .max, while goesOn: () -> Bool) -> StopReason? {
     var left = budget
     while true {
       let slice = min(eventsBetweenLooks, left)

@@ -1,0 +1,39 @@
+import FaultlineNode
+import FaultlinePrimitives
+import FaultlineWorkloads
+
+/// Makes sure that a restart is followed by a read of old data. If clients overwrote every key first, a loss could not show.
+///
+/// The witness is the key with the last acknowledged write, which is the most likely one to be lost. Until it has been read after
+/// the restart, clients read it instead of overwriting it.
+struct LossWitness {
+  private var lastWritten: Value?
+  private var lastWrittenBeforeCrash: Value?
+  private var unread: (key: Value, since: Instant)?
+
+  mutating func observeCrash() { lastWrittenBeforeCrash = lastWritten }
+
+  mutating func observeServerStart(at now: Instant) {
+    let candidate = exchange(&lastWrittenBeforeCrash, with: nil) ?? lastWritten
+    unread = (unread?.key ?? candidate).map { ($0, now) }
+  }
+
+  mutating func observe(_ operation: Operation, invokedAt: Instant, _ outcome: Outcome) {
+    guard outcome.kind == .ok else { return }
+    if Self.overwrites(operation) {
+      lastWritten = operation.key
+    } else if let unread, operation.key == unread.key, invokedAt >= unread.since {
+      self.unread = nil
+    }
+  }
+
+  /// The read that takes the place of an operation; nil if the operation can be sent.
+  func replacement(for operation: Operation) -> Operation? {
+    guard let key = unread?.key, operation.key == key, Self.overwrites(operation) else { return nil }
+    var read = Operation(.get, key: key)
+    read.server = operation.server
+    return read
+  }
+
+  private static func overwrites(_ operation: Operation) -> Bool { [.put, .delete].contains(operation.function) }
+}
