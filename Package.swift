@@ -22,21 +22,21 @@ func cryptography(_ product: String, _ package: String) -> Target.Dependency {
   .product(name: product, package: package, condition: .when(traits: ["Certificates"]))
 }
 
-/// The module of a folder. The prefix lets other packages have targets such as `Raft` or `Telemetry` of their own.
-func module(_ folder: String) -> String {
-  let isC = folder.hasPrefix("C") && folder.dropFirst().first?.isUppercase == true && folder != "CRDT"
-  return isC ? "CFaultline\(folder.dropFirst())" : folder == "Faultline" ? folder : "Faultline\(folder)"
+/// The module of a directory. The prefix lets other packages have targets such as `Raft` or `Telemetry` of their own.
+func module(_ directory: String) -> String {
+  let isC = directory.hasPrefix("C") && directory.dropFirst().first?.isUppercase == true && directory != "CRDT"
+  return isC ? "CFaultline\(directory.dropFirst())" : directory == "Faultline" ? directory : "Faultline\(directory)"
 }
 
-/// - Parameter folders: the names of this package's targets without the prefix, separated by spaces.
-func own(_ folders: String) -> [Target.Dependency] {
-  folders.split(whereSeparator: \.isWhitespace).map { .target(name: module(String($0))) }
+/// - Parameter directories: the names of this package's targets without the prefix, separated by spaces.
+func own(_ directories: String) -> [Target.Dependency] {
+  directories.split(whereSeparator: \.isWhitespace).map { .target(name: module(String($0))) }
 }
 
-/// - Parameter path: the floor and the folder, such as `Protocols/Raft`.
+/// - Parameter path: the floor and the directory, such as `Protocols/Raft`.
 func name(of path: String) -> String {
-  let folder = String(path.drop { $0 != "/" }.dropFirst())
-  return module(path.hasPrefix("Programs/") ? folder + "Program" : folder)
+  let directory = String(path.drop { $0 != "/" }.dropFirst())
+  return module(path.hasPrefix("Programs/") ? directory + "Program" : directory)
 }
 
 /// These modules do no work for each event or operation. The optimizer would take four fifths of their time in a build.
@@ -64,7 +64,7 @@ func optimization(of path: String) -> [String] {
   flags += ["-Xfrontend", "-disable-incremental-llvm-codegen"]
   // LLVM inlines hot calls only within one of its modules, and otherwise has one for each file.
   flags += ["-Xfrontend", "-enable-single-module-llvm-emission"]
-  // Otherwise the names of private functions in the profile contain the folder of the build.
+  // Otherwise the names of private functions in the profile contain the directory of the build.
   flags += ["-Xllvm", "-static-func-full-module-prefix=false"]
   #endif
   return flags
@@ -73,41 +73,41 @@ func optimization(of path: String) -> [String] {
 /// - Parameter embeds: small files that travel inside the program. Each 100 KB cost the optimizer 20 s, so larger ones
 ///   are in a module in C.
 func target(
-  _ path: String, _ folders: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [],
+  _ path: String, _ directories: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [],
   exclude: [String] = []
 ) -> Target {
   .target(
-    name: name(of: path), dependencies: own(folders) + products, path: "Sources/\(path)", exclude: exclude,
+    name: name(of: path), dependencies: own(directories) + products, path: "Sources/\(path)", exclude: exclude,
     resources: embeds.map { .embedInCode($0) },
     swiftSettings: settings + [.unsafeFlags(optimization(of: path), .when(configuration: .release))])
 }
 
-func program(_ folder: String, _ folders: String, exclude: [String] = []) -> Target {
+func program(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
   target(
-    "Programs/\(folder)", "Primitives Telemetry Node Language World Outcomes Scenarios \(folders)", exclude: exclude
+    "Programs/\(directory)", "Primitives Telemetry Node Language World Outcomes Scenarios \(directories)", exclude: exclude
   )
 }
 
-func executable(_ folder: String, _ folders: String, exclude: [String] = []) -> Target {
+func executable(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
   .executableTarget(
-    name: module(folder), dependencies: own("Command IncludedPrograms \(folders)") + [arguments],
-    path: "Sources/Tools/\(folder)", exclude: exclude, swiftSettings: settings,
+    name: module(directory), dependencies: own("Command IncludedPrograms \(directories)") + [arguments],
+    path: "Sources/Tools/\(directory)", exclude: exclude, swiftSettings: settings,
     linkerSettings: recordsProfile ? [.unsafeFlags(["-profile-generate"])] : [])
 }
 
 /// - Parameter simulates: whether the tests themselves do work that must be fast. Optimising the others takes longer than it
 ///   saves: they call modules that are optimised.
 func tests(
-  _ path: String, _ folders: String, _ products: [Target.Dependency] = [], exclude: [String] = [],
+  _ path: String, _ directories: String, _ products: [Target.Dependency] = [], exclude: [String] = [],
   simulates: Bool = false
 ) -> Target {
   .testTarget(
-    name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own(folders) + products,
+    name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own(directories) + products,
     path: "Tests/\(path)Tests", exclude: exclude,
     swiftSettings: settings + (simulates ? [] : [.unsafeFlags(["-Onone"])]))
 }
 
-// The floors, from the lowest one on. docs/architecture.md explains them.
+// The floors, from the lowest one on. docs/internals/architecture.md explains them.
 
 let base: [Target] = [
   .systemLibrary(name: module("CPrefetch"), path: "Sources/Base/CPrefetch"),

@@ -4,7 +4,7 @@
     observation, info = env.reset(seed=1)
     observation, reward, terminated, truncated, info = env.step(ACTIONS.index("failover"))
 
-docs/policies.md describes the measurements and the remedies.
+docs/how-to/policies.md describes the measurements and the remedies.
 """
 
 import contextlib

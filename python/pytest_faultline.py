@@ -1,4 +1,4 @@
-"""A plug-in of pytest that collects scenarios as tests. docs/ci.md explains it."""
+"""A plug-in of pytest that collects scenarios as tests. docs/how-to/ci.md explains it."""
 
 import os
 import shutil

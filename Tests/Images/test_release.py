@@ -49,7 +49,7 @@ def test_an_ordinary_user_without_swift_finds_a_bug_with_two_commands(debian, wh
 def test_the_commands_of_the_tutorial_print_what_it_shows(tmp_path, debian, installed):
     folder = shutil.copytree(ROOT / NOTES, tmp_path / "notes")
     succeed("cp", "-a", debian, folder / "python")
-    page = (ROOT / "docs/tutorial.md").read_text()
+    page = (ROOT / "docs/guide/3-compose-tutorial.md").read_text()
     examples = re.findall(r"^    \$ (.*)\n((?:    (?!\$ ).*\n)*)", page, re.M)
     assert len(examples) >= 5 and (folder / "compose.yaml").read_text() in page
     for command, shown in examples:

@@ -101,7 +101,7 @@ def test_a_recording_is_repeated_to_the_digest_of_its_node(make, tmp_path):
 
 
 def test_the_documentation_has_the_keys_and_its_first_example_works(tmp_path):
-    page = (ROOT / "docs/live.md").read_text()
+    page = (ROOT / "docs/how-to/live.md").read_text()
     assert command("keys").stdout in page
     lines = [line[4:] for line in page.split("## Start a cluster")[1].split("\n## ")[0].splitlines() if line.startswith("    ")]
     script = "\n".join(line[2:].replace("./faultline-live", LIVE) for line in lines if line.startswith("$ "))

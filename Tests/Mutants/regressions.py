@@ -146,7 +146,7 @@ single fault, operation, node or fixed choice can be left out. “Pinned” mean
 
 Many defects show before the first fault. Of the {len(hard)} that began with five faults or more: median {statistics.median(size[0] for size in hard):g} faults and {statistics.median(size[1] for size in hard):g} operations, {max(size[2] for size in hard):.1f} s at most.
 
-Some failures could not be kept as regressions: [which ones, and why](../docs/mutants.md#what-could-not-be-kept).
+Some failures could not be kept as regressions: [which ones, and why](../docs/internals/mutants.md#what-could-not-be-kept).
 
 | regression | from | faults | operations | nodes | virtual time | 1-minimal | pinned | runs | wall s |
 |---|---|---|---|---|---|---|---|---|---|""")

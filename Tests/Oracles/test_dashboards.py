@@ -31,7 +31,7 @@ def tool(*words, input=None):
 
 def documented(mark):
     """The names in a table of the documentation, which is generated from the program's lists. Tests/Live has those of live nodes."""
-    table = (ROOT / "docs/telemetry.md").read_text().split(f"<!-- {mark} -->")[1].split("\n\n")[0]
+    table = (ROOT / "docs/reference/telemetry.md").read_text().split(f"<!-- {mark} -->")[1].split("\n\n")[0]
     return set(re.findall(r"^\| `([^`]+)`(?!.*Live nodes only)", table, re.M))
 
 

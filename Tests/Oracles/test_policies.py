@@ -1,4 +1,4 @@
-"""The Gymnasium environment, the example policies, and the Python of docs/policies.md."""
+"""The Gymnasium environment, the example policies, and the Python of docs/how-to/policies.md."""
 
 import json
 import os
@@ -47,7 +47,7 @@ def test_a_bad_scenario_is_an_error_with_its_message():
 
 
 def test_the_planner_of_the_page_heals_the_scenario_of_the_page(tmp_path):
-    page = (ROOT / "docs/policies.md").read_text()
+    page = (ROOT / "docs/how-to/policies.md").read_text()
     for language, name in ("python", "planner.py"), ("yaml", "my-mesh.yaml"):
         (tmp_path / name).write_text(re.search(f"```{language}\n(.*?)```", page, re.S)[1])
     done = faultline("run", tmp_path / "my-mesh.yaml", "--artifacts", "none")
@@ -92,6 +92,6 @@ def test_the_learner_beats_the_rules_on_other_seeds_and_the_page_plots_it(tmp_pa
     assert done.returncode == 0, done.stderr
     utility = pandas.read_csv(out / "runs.csv").pivot(index="seed", columns="policy", values="utility")
     assert (utility[player] > utility["rules"]).all()
-    for code in re.findall(r"```python\n(import (?:pandas|gymnasium)\n.*?)```", (ROOT / "docs/policies.md").read_text(), re.S):
+    for code in re.findall(r"```python\n(import (?:pandas|gymnasium)\n.*?)```", (ROOT / "docs/how-to/policies.md").read_text(), re.S):
         python("-c", code.replace("scenarios/", f"{ROOT}/scenarios/"), folder=tmp_path)
     assert (tmp_path / "utility.png").exists()

@@ -40,7 +40,8 @@ public struct LeaseLock: ScenarioNode {
       }
       context.setTimer("ask", within: .milliseconds(1_100)..<(.milliseconds(1_500)))
     } else {
-      (holds, isAsking) = (false, false)
+      holds = false
+      isAsking = false
     }
   }
 

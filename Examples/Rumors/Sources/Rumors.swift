@@ -11,8 +11,10 @@ public struct Rumors: FastProgram {
 
   public static let requests: NewRumors? = NewRumors()
   public static let settings = [Setting("fanout", \Rumors.fanout, "The number of messages in each round.")]
-  private static let (round, file) = (TimerID(0), FileID(0))
-  private static let (peer, pause) = (Purpose(1000, "peer"), Purpose(1001, "pause"))
+  private static let round = TimerID(0)
+  private static let file = FileID(0)
+  private static let peer = Purpose(1000, "peer")
+  private static let pause = Purpose(1001, "pause")
 
   public var fanout = 2
   /// In ascending order.

@@ -35,7 +35,7 @@ func findsTheBug() async throws {
     }
   }
   // The documentation shows this failure.
-  let page = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../docs/your-own-nodes.md")
+  let page = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../docs/how-to/your-own-nodes.md")
     .standardized
   let first = try #require(found.first)
   #expect(try String(contentsOf: page, encoding: .utf8).contains(first))

@@ -79,7 +79,8 @@ package enum Frame {
     guard frame[4] == version else { throw .version(frame[4]) }
     guard UInt64(checksum(frame[..<28])) == frame.word(at: 28, bytes: 4) else { throw .header }
     guard frame[5] <= 1 else { throw .compression(frame[5]) }
-    let (size, stored) = (frame.word(at: 8, bytes: 8), frame.word(at: 16, bytes: 8))
+    let size = frame.word(at: 8, bytes: 8)
+    let stored = frame.word(at: 16, bytes: 8)
     guard size <= UInt64(limit) else { throw .tooLarge(size, limit: limit) }
     guard stored == UInt64(frame.count - headerSize) else {
       throw .length(expected: stored, found: UInt64(frame.count - headerSize))

@@ -34,7 +34,7 @@ extension Format {
 }
 
 /// One key of a map in a scenario. This single declaration is the source for reading, writing, `--set`, suggestions,
-/// the JSON Schema, and the tables in docs/scenarios.md.
+/// the JSON Schema, and the tables in docs/reference/scenarios.md.
 ///
 /// ```swift
 /// Key("missed_hellos", \.missedHellos, .integer(1...100), "Consecutive missing hellos after which a link is down.")
@@ -158,7 +158,9 @@ package struct Key<Settings: Sendable>: Sendable {
 
   /// Returns the same key for outer settings that contain these.
   package func within<Outer>(_ path: any WritableKeyPath<Outer, Settings> & Sendable) -> Key<Outer> {
-    let (read, value, isWritten) = (read, value, isWritten)
+    let read = read
+    let value = value
+    let isWritten = isWritten
     var key = Key<Outer>(
       name, explanation, schema: makeSchema,
       read: { field, outer throws(ScenarioError) in try read(field, &outer[keyPath: path]) },

@@ -92,6 +92,6 @@ private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
 }
 
 extension Place {
-  /// The folder of the file, with a slash at its end; empty for the working folder.
-  package var folder: String { file.lastIndex(of: "/").map { String(file[...$0]) } ?? "" }
+  /// The directory of the file, with a slash at its end; empty for the working directory.
+  package var directory: String { file.lastIndex(of: "/").map { String(file[...$0]) } ?? "" }
 }

@@ -151,7 +151,8 @@ package enum Units {
   package static func percentage(_ text: String) throws(Malformed) -> Ratio {
     let parts = try parts(text, decimals: 6)
     guard parts > 0 else { return .zero }
-    var (divisor, rest) = (UInt64(100_000_000), parts)
+    var divisor = UInt64(100_000_000)
+    var rest = parts
     while rest != 0 { (divisor, rest) = (rest, divisor % rest) }
     return Ratio(parts / divisor, 100_000_000 / divisor)
   }

@@ -5,7 +5,8 @@ extension Range<Int> {
   @inlinable
   @inline(__always)
   public func partitioningIndex(where isReached: (Int) -> Bool) -> Int {
-    var (low, high) = (lowerBound, upperBound)
+    var low = lowerBound
+    var high = upperBound
     while low < high {
       let middle = (low + high) / 2
       if isReached(middle) { high = middle } else { low = middle + 1 }

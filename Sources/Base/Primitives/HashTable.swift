@@ -37,7 +37,8 @@
   /// - Precondition: there is no value of `hash`.
   @inlinable package mutating func insert(_ value: Value, _ hash: UInt64) {
     if (count + 1) * 2 > values.count {
-      let (formerHashes, former) = (hashes, values)
+      let formerHashes = hashes
+      let former = values
       hashes = ContiguousArray(repeating: 0, count: former.count * 2)
       values = ContiguousArray(repeating: nil, count: former.count * 2)
       for place in former.indices {

@@ -24,7 +24,9 @@ package enum OTLPMessage: Sendable {
 
   private var fields: [(number: UInt64, name: String, kind: Kind)] {
     func list(_ message: OTLPMessage) -> Kind { .list(.message(message)) }
-    let (attributes, start, time) = (list(.attribute), "startTimeUnixNano", "timeUnixNano")
+    let attributes = list(.attribute)
+    let start = "startTimeUnixNano"
+    let time = "timeUnixNano"
     return switch self {
     case .traces: [(1, "resourceSpans", list(.resourceSpans))]
     case .resourceSpans: [(1, "resource", .message(.resource)), (2, "scopeSpans", list(.scopeSpans))]
@@ -145,7 +147,8 @@ package enum OTLPMessage: Sendable {
 
   /// Decodes traces or a response. Returns nil if the bytes are no such message.
   package func decode(_ bytes: ArraySlice<UInt8>, depth: Int = 0) -> Value? {
-    var (rest, members) = (bytes, [String: Value]())
+    var rest = bytes
+    var members = [String: Value]()
     var lists: [String: [Value]] = [:]
     func varint() -> UInt64? {
       guard let last = rest.prefix(10).firstIndex(where: { $0 < 128 }) else { return nil }

@@ -3,18 +3,18 @@ import Foundation
 
 /// The commands that scenarios name: a program and its arguments.
 package enum CommandWords {
-  /// The folders of installed software.
+  /// The directories of installed software.
   package static let software = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/opt", "/nix"]
 
-  /// Finds the program that a scenario names, and makes paths absolute, because each process runs in a folder of its own.
+  /// Finds the program that a scenario names, and makes paths absolute, because each process runs in a directory of its own.
   ///
   /// The first word is the path of an executable file, or the name of a program that the shell would find. It and all
-  /// other words that name an existing file are relative to `folder`.
+  /// other words that name an existing file are relative to `directory`.
   ///
   /// - Returns: nil if there is no such program.
-  package static func resolve(_ words: [String], in folder: String) -> [String]? {
+  package static func resolve(_ words: [String], in directory: String) -> [String]? {
     let paths = words.map { word in
-      let path = absolutePath(word, in: folder)
+      let path = absolutePath(word, in: directory)
       return !word.isEmpty && FileManager.default.fileExists(atPath: path) ? path : word
     }
     guard let name = words.first, !name.isEmpty else { return nil }
@@ -24,14 +24,14 @@ package enum CommandWords {
     return [program] + paths.dropFirst()
   }
 
-  /// The inverse of `resolve`: the words as a scenario in `folder` has them, so that it can be used on another machine.
-  package static func portable(_ words: [String], in folder: String) -> [String] {
+  /// The inverse of `resolve`: the words as a scenario in `directory` has them, so that it can be used on another machine.
+  package static func portable(_ words: [String], in directory: String) -> [String] {
     words.enumerated().map { place, word in
       let name = URL(fileURLWithPath: word).lastPathComponent
       if place == 0, resolve([name], in: "/dev") == [word] { return name }
       let isInstalled = (software + ["/etc", "/dev", "/proc"]).contains { word.hasPrefix($0 + "/") }
       guard word.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: word) else { return word }
-      let path = relativePath(word, from: folder)
+      let path = relativePath(word, from: directory)
       return place == 0 && !path.contains("/") ? "./" + path : path
     }
   }
@@ -39,8 +39,8 @@ package enum CommandWords {
   package static func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }
 
   package static func isProgram(_ path: String) -> Bool {
-    var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && !isFolder.boolValue
+    var isDirectory: ObjCBool = false
+    return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && !isDirectory.boolValue
       && FileManager.default.isExecutableFile(atPath: path)
   }
 }
@@ -57,7 +57,7 @@ extension Format<[String]> {
       var words: [String] = []
       for element in try field.list(expected) { words.append(try element.text("a text")) }
       guard let name = words.first else { throw field.mismatch(expected: expected) }
-      guard let found = CommandWords.resolve(words, in: field.value.place.folder) else {
+      guard let found = CommandWords.resolve(words, in: field.value.place.directory) else {
         throw field.error(
           name.contains("/")
             ? "there is no program \(quoted(name)); expected an executable file"
@@ -69,37 +69,38 @@ extension Format<[String]> {
     schema: ["type": "array", "items": ["type": ["string", "number", "boolean"]], "minItems": 1])
 }
 
-/// A scenario in canonical form, with the paths of its data files and of its policy as a file in `folder` has them.
-package func withPortablePaths(_ yaml: String, in folder: String) -> String {
+/// A scenario in canonical form, with the paths of its data files and of its policy as a file in `directory` has them.
+package func withPortablePaths(_ yaml: String, in directory: String) -> String {
   // The last alternative skips all other strings, whose content may look like one of the keys.
   let pattern = /\{file: "([^"\\]*)"|policy: \{command: \["([^\]\\]*)"\]|"(?:[^"\\]|\\.)*+"/
   return yaml.replacing(pattern.matchingSemantics(.unicodeScalar)) { match -> String in
-    if let path = match.1 { return "{file: " + Spelling.quoted(relativePath(String(path), from: folder)) }
+    if let path = match.1 { return "{file: " + Spelling.quoted(relativePath(String(path), from: directory)) }
     guard let command = match.2 else { return String(match.0) }
-    let words = CommandWords.portable(command.components(separatedBy: "\", \""), in: folder)
+    let words = CommandWords.portable(command.components(separatedBy: "\", \""), in: directory)
     return "policy: {command: " + Format.command.write(words)
   }
 }
 
-/// The path that leads from a folder to a file. Both may be relative to the working folder.
-package func relativePath(_ path: String, from folder: String) -> String {
-  let from = absolutePath(folder, in: "").split(separator: "/")
+/// The path that leads from a directory to a file. Both may be relative to the working directory.
+package func relativePath(_ path: String, from directory: String) -> String {
+  let from = absolutePath(directory, in: "").split(separator: "/")
   let to = absolutePath(path, in: "").split(separator: "/")
   let common = zip(from, to).prefix { $0 == $1 }.count
   let parts = Array(repeating: "..", count: from.count - common) + to.dropFirst(common)
   return parts.isEmpty ? "." : parts.joined(separator: "/")
 }
 
-/// - Parameter folder: what a relative path is relative to; empty for the working folder.
-package func absolutePath(_ path: String, in folder: String) -> String {
-  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: folder.isEmpty ? "." : folder)).standardizedFileURL
+/// - Parameter directory: what a relative path is relative to; empty for the working directory.
+package func absolutePath(_ path: String, in directory: String) -> String {
+  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory)).standardizedFileURL
     .path
 }
 
 /// The absolute path without links. Its end need not exist. Returns nil if it is not known where the path leads.
-package func resolvedPath(_ path: String, in folder: String = "") -> String? {
+package func resolvedPath(_ path: String, in directory: String = "") -> String? {
   guard !path.utf8.contains(0) else { return nil }
-  var (existing, missing) = (absolutePath(path, in: folder).pathParts, [String]())
+  var existing = absolutePath(path, in: directory).pathParts
+  var missing = [String]()
   var status = stat()
   while lstat("/" + existing.joined(separator: "/"), &status) != 0 {
     guard errno == ENOENT, let name = existing.popLast(), name != ".." else { return nil }
@@ -111,10 +112,10 @@ package func resolvedPath(_ path: String, in folder: String = "") -> String? {
 }
 
 /// The absolute path of a container image, or its reference if it is no file.
-package func imageSource(_ text: String, in folder: String) -> String {
+package func imageSource(_ text: String, in directory: String) -> String {
   let isPath =
     [".", "/"].contains(where: text.hasPrefix) || [".tar", ".tar.gz", ".tgz"].contains(where: text.hasSuffix)
-  return isPath ? absolutePath(text, in: folder) : text
+  return isPath ? absolutePath(text, in: directory) : text
 }
 
 /// The file or directory of an image on the host; nil for a reference. An OCI layout can have several images: `layout:tag`.
@@ -129,8 +130,8 @@ extension String {
     utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Whether this path is that of the folder, or of something in it.
-  package func isWithin(_ folder: String) -> Bool {
-    self == folder || utf8.starts(with: (folder == "/" ? folder : folder + "/").utf8)
+  /// Whether this path is that of the directory, or of something in it.
+  package func isWithin(_ directory: String) -> Bool {
+    self == directory || utf8.starts(with: (directory == "/" ? directory : directory + "/").utf8)
   }
 }

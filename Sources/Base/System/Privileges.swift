@@ -89,7 +89,7 @@ package final class TrustBoundary: Sendable {
 extension Field {
   /// Reads and authorizes a host path that is relative to the field's file. Returns it without symlinks.
   package func hostPath(isGrant: Bool? = nil) throws(ScenarioError) -> String {
-    let path = absolutePath(try text("a path"), in: value.place.folder)
+    let path = absolutePath(try text("a path"), in: value.place.directory)
     return try TrustBoundary.current.authorize(path, namedBy: self, isGrant: isGrant)
   }
 
@@ -97,6 +97,6 @@ extension Field {
   package func inputPath(_ expected: String) throws(ScenarioError) -> String {
     let name = try text(expected)
     guard TrustBoundary.current.trusts(value.place) else { return try hostPath() }
-    return name.hasPrefix("/") ? name : value.place.folder + name
+    return name.hasPrefix("/") ? name : value.place.directory + name
   }
 }

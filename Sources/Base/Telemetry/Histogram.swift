@@ -15,7 +15,9 @@ public struct Histogram: Hashable, Sendable {
     public let span: TraceContext
 
     public init(_ value: Nanoseconds, at: Instant, span: TraceContext) {
-      (self.value, self.at, self.span) = (value, at, span)
+      self.value = value
+      self.at = at
+      self.span = span
     }
   }
 
@@ -76,7 +78,8 @@ public struct ExponentialBuckets: Hashable, Sendable {
   /// Each squaring gives one more bit of the logarithm. The C library's logarithm may differ between machines. The scale
   /// stays positive, because durations span fewer than 80 powers of two.
   private func index(of value: Double) -> Int {
-    var (index, rest) = (Int(value.exponent), value.significand)
+    var index = Int(value.exponent)
+    var rest = value.significand
     guard rest > 1 else { return index << scale - 1 }
     for _ in 0..<scale {
       (index, rest) = (index * 2, rest * rest)

@@ -192,7 +192,10 @@ public struct SeriesKey: Hashable, Sendable {
 
   @inlinable
   public init(_ metric: Metric, _ first: StaticText? = nil, _ second: StaticText? = nil, peer: NodeID? = nil) {
-    (self.metric, self.first, self.second, self.peer) = (metric, first, second, peer)
+    self.metric = metric
+    self.first = first
+    self.second = second
+    self.peer = peer
   }
 }
 

@@ -13,7 +13,8 @@ public struct PropagatedContext: Hashable, Sendable {
     /// Returns nil if an ID is zero.
     public init?(trace: TraceID, span: UInt64) {
       guard trace.high | trace.low != 0, span != 0 else { return nil }
-      (self.trace, self.span) = (trace, span)
+      self.trace = trace
+      self.span = span
     }
   }
 
@@ -116,7 +117,8 @@ extension PropagatedContext {
       let decision = fields.count == 2 ? .deferred : Self.b3States[fields[2].text],
       fields.count < 4 || fields[3].number(digits: 16) != nil
     else { return }
-    (self.parent, self.decision) = (parent, decision)
+    self.parent = parent
+    self.decision = decision
   }
 
   fileprivate mutating func readB3(_ value: (String) -> HeaderText?) {

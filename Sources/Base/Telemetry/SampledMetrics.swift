@@ -18,8 +18,11 @@ public struct SampledMetrics: Hashable, Sendable {
       _ metric: Metric, process: Int? = nil, labels: [String]? = [], values: [Int64] = [],
       histograms: [Histogram] = []
     ) {
-      (self.metric, self.process, self.labels) = (metric, process, labels)
-      (self.values, self.histograms) = (values, histograms)
+      self.metric = metric
+      self.process = process
+      self.labels = labels
+      self.values = values
+      self.histograms = histograms
     }
   }
 
@@ -32,7 +35,8 @@ public struct SampledMetrics: Hashable, Sendable {
   /// The series in the order of files: by metric, process and labels.
   public var sorted: [Series] {
     series.sorted {
-      let (left, right) = (($0.metric.rawValue, $0.process ?? -1), ($1.metric.rawValue, $1.process ?? -1))
+      let left = ($0.metric.rawValue, $0.process ?? -1)
+      let right = ($1.metric.rawValue, $1.process ?? -1)
       return left == right ? ($0.labels ?? []).lexicographicallyPrecedes($1.labels ?? []) : left < right
     }
   }

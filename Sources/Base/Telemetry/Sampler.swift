@@ -51,7 +51,8 @@ public indirect enum Sampler: Hashable, Sendable {
     _ limits: inout Limits
   ) -> Bool {
     // `path` identifies the branch that was taken, so that each has a limit of its own.
-    var (sampler, path) = (self, UInt64(1))
+    var sampler = self
+    var path = UInt64(1)
     while true {
       let branch: Int
       switch sampler {

@@ -99,7 +99,8 @@ public struct TraceContext: Hashable, Sendable {
   @inlinable
   public init(trace: TraceID, span: UInt64, process: Int, isSampled: Bool = true, extras: Extras = []) {
     (self.trace, self.span, owner) = (trace, span, UInt16(process))
-    (self.isSampled, self.extras) = (isSampled, extras)
+    self.isSampled = isSampled
+    self.extras = extras
   }
 }
 

@@ -33,7 +33,10 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
       _ name: StaticText, kind: Kind = .internal, method: StaticText? = nil, number: StaticText? = nil,
       detail: StaticText? = nil, host: StaticText? = nil, _ help: StaticText
     ) {
-      (self.name, self.kind, self.method, self.help) = (name, kind, method, help)
+      self.name = name
+      self.kind = kind
+      self.method = method
+      self.help = help
       (self.number, self.detail, detailIsHost) = (number, detail ?? host, host != nil)
     }
   }

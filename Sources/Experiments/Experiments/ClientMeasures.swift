@@ -14,7 +14,9 @@ package struct ClientMeasures {
   let operations: [Operation]
 
   init(scenario: Scenario, recording: Recording, end: Instant) {
-    (self.scenario, self.recording, self.end) = (scenario, recording, end)
+    self.scenario = scenario
+    self.recording = recording
+    self.end = end
     operations = Self.operations(in: recording.history)
   }
 

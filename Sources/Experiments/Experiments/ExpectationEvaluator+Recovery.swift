@@ -12,7 +12,8 @@ extension ExpectationEvaluator {
 
   /// In each time without faults, each health check has to pass at least once within the bound.
   private func healthRecovers(within bound: Nanoseconds) -> Finding {
-    var (periods, heal) = ([Range<Instant>](), clients.recording.readyAt)
+    var periods = [Range<Instant>]()
+    var heal = clients.recording.readyAt
     for fault in clients.recording.faults.flatMap(\.occurrences).sorted(by: { $0.from < $1.from }) {
       if heal < fault.from { periods.append(heal..<fault.from) }
       heal = max(heal, fault.until ?? .never)

@@ -232,7 +232,8 @@ struct ExpectationEvaluator {
       }
       return found(.inconclusive, "nothing was observed")
     }
-    let (least, greatest) = (range.lowerBound, range.upperBound)
+    let least = range.lowerBound
+    let greatest = range.upperBound
     let isMost = bound.direction == .atMost
     var outcome: Finding.Outcome =
       if isMost ? greatest <= limit : least >= limit { .held } else if isMost ? least > limit : greatest < limit {

@@ -67,12 +67,16 @@ extension Run {
 
     private func futures<P, J: ProgramChecker>(of simulation: Simulation<P, J>) -> BranchPoint?
     where J.Watched == P {
-      var (runs, failures, same) = (0, 0, 0)
+      var runs = 0
+      var failures = 0
+      var same = 0
       var next = seeds.lowerBound
       while next <= seeds.upperBound {
         guard goesOn() else { return nil }
         let last = min(seeds.upperBound, next + UInt64(jobs) - 1)
-        let (run, trunk, goesOn) = (run, simulation, goesOn)
+        let run = run
+        let trunk = simulation
+        let goesOn = goesOn
         let results = concurrently(Array(next...last)) { seed -> (failed: Bool, FailureFingerprint?)? in
           let future = Future(run: run, moment: trunk.now, seed: seed, goesOn: goesOn)
           // Real processes cannot be copied, so each of their futures repeats the run up to the moment.

@@ -137,7 +137,8 @@ private struct NewErrors {
       seen.insert($0).inserted
     }
     clauses = chosen.prefix(Self.mostLines).enumerated().map { position, index in
-      let (line, count) = (new[index][0], new[index].count)
+      let line = new[index][0]
+      let count = new[index].count
       return (position == 0 ? "only with faults, " : "")
         + "\(run.recording.processes[line.process]) wrote “\(line.text.prefix(Self.longestLine))”"
         + (count > 1 ? " \(HumanFormat.count(UInt64(count), "time"))" : "")

@@ -6,7 +6,7 @@ import Foundation
 package struct RunStore: Sendable {
   package let root: String
 
-  /// - Parameter root: a folder that exists or can be created.
+  /// - Parameter root: a directory that exists or can be created.
   package init(root: String) { self.root = root }
 
   /// A file of a run that is not written yet.
@@ -23,7 +23,7 @@ package struct RunStore: Sendable {
     package var gzipped: File { File(name + ".gz", Gzip.compressed(bytes)) }
   }
 
-  /// A file or folder could not be written.
+  /// A file or directory could not be written.
   package struct WriteError: Error, CustomStringConvertible {
     package let path: String
     package let reason: String
@@ -38,11 +38,11 @@ package struct RunStore: Sendable {
 
   /// Checks that runs can be stored, before hours are spent on them. Creates the root if it is missing.
   package func prepare() throws(WriteError) {
-    try makeFolder(root)
+    try makeDirectory(root)
     guard access(root, W_OK | X_OK) == 0 else { throw failure(root, "cannot write there") }
   }
 
-  package func folder(scenario: String, seed: UInt64, digest: String) -> String {
+  package func directory(scenario: String, seed: UInt64, digest: String) -> String {
     "\(root)/\(scenario)/\(seed)-\(digest.prefix(8))"
   }
 
@@ -58,20 +58,21 @@ package struct RunStore: Sendable {
     ownNames.contains(name.hasSuffix(".gz") ? String(name.dropLast(3)) : name)
   }
 
-  /// Writes a run's files into a temporary folder, which is then renamed. The files of an earlier run with the same
-  /// seed and digest are replaced; other files in its folder are kept.
+  /// Writes a run's files into a temporary directory, which is then renamed. The files of an earlier run with the same
+  /// seed and digest are replaced; other files in its directory are kept.
   package func write(
     _ files: [File], scenario: String, seed: UInt64, digest: String
   ) throws(WriteError) -> String {
-    let place = folder(scenario: scenario, seed: seed, digest: digest)
+    let place = directory(scenario: scenario, seed: seed, digest: digest)
     let hidden = "\(root)/\(scenario)/.\(seed)-\(digest.prefix(8))"
-    let (partial, old) = ("\(hidden).\(getpid()).partial", "\(hidden).old")
-    try makeFolder("\(root)/\(scenario)")
+    let partial = "\(hidden).\(getpid()).partial"
+    let old = "\(hidden).old"
+    try makeDirectory("\(root)/\(scenario)")
     try? FileManager.default.removeItem(atPath: partial)
     // A process that was killed while it replaced a run may have left the earlier run under this name.
     if !FileManager.default.fileExists(atPath: place) { _ = rename(old, place) }
     do {
-      try makeFolder(partial)
+      try makeDirectory(partial)
       for file in files { try write(file, into: partial) }
       try keepOthers(from: place, in: partial, files)
       try replace(place, with: partial, old: old)
@@ -82,8 +83,8 @@ package struct RunStore: Sendable {
     return place
   }
 
-  private func write(_ file: File, into folder: String) throws(WriteError) {
-    let path = "\(folder)/\(file.name)"
+  private func write(_ file: File, into directory: String) throws(WriteError) {
+    let path = "\(directory)/\(file.name)"
     do {
       try Data(file.bytes).write(to: URL(fileURLWithPath: path))
     } catch {
@@ -92,19 +93,20 @@ package struct RunStore: Sendable {
   }
 
   /// Links files that do not belong to the run, such as the user's notes or the scenario that `shrink` wrote, into the
-  /// new folder. The earlier folder stays complete until the new one replaces it.
+  /// new directory. The earlier directory stays complete until the new one replaces it.
   private func keepOthers(from place: String, in partial: String, _ files: [File]) throws(WriteError) {
     let manager = FileManager.default
-    // A symbolic link in place of the run's folder is replaced and not followed.
+    // A symbolic link in place of the run's directory is replaced and not followed.
     guard (try? manager.attributesOfItem(atPath: place))?[.type] as? FileAttributeType == .typeDirectory else {
       return
     }
     let names: [String]
     do { names = try manager.contentsOfDirectory(atPath: place) } catch {
-      throw failure(place, "cannot read the folder")
+      throw failure(place, "cannot read the directory")
     }
     for name in names where !Self.isOwn(name) && !files.contains(where: { $0.name == name }) {
-      let (from, to) = ("\(place)/\(name)", "\(partial)/\(name)")
+      let from = "\(place)/\(name)"
+      let to = "\(partial)/\(name)"
       do { try manager.linkItem(atPath: from, toPath: to) } catch {
         // Not every file system supports hard links.
         try? manager.removeItem(atPath: to)
@@ -124,11 +126,11 @@ package struct RunStore: Sendable {
     if existed { try? FileManager.default.removeItem(atPath: old) }
   }
 
-  private func makeFolder(_ path: String) throws(WriteError) {
+  private func makeDirectory(_ path: String) throws(WriteError) {
     do {
       try ConfinedPath(path).createDirectory()
     } catch {
-      throw WriteError(path: path, reason: "cannot make the folder: \(error)")
+      throw WriteError(path: path, reason: "cannot make the directory: \(error)")
     }
   }
 

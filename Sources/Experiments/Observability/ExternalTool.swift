@@ -26,30 +26,31 @@ struct ExternalTool: Sendable {
     guard let path = paths.first(where: FileManager.default.isExecutableFile) else {
       throw ObservabilityError.missingTool("\(name) is not on the PATH; \(advice)")
     }
-    (self.path, self.isInterrupted) = (path, isInterrupted)
+    self.path = path
+    self.isInterrupted = isInterrupted
   }
 
-  /// Runs the program with files in a private temporary folder, and returns all that it has printed.
+  /// Runs the program with files in a private temporary directory, and returns all that it has printed.
   ///
-  /// - Returns: also the content of the file `result`, if the program has written one in the folder.
-  /// - Parameter arguments: is given the path of the folder.
+  /// - Returns: also the content of the file `result`, if the program has written one in the directory.
+  /// - Parameter arguments: is given the path of the directory.
   /// - Throws: `Run.Interrupted`, after it has ended the program.
   func run(files: [String: [UInt8]], _ arguments: (String) -> [String]) throws -> (
     status: Int32?, output: String, result: [UInt8]
   ) {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
-    defer { try? FileManager.default.removeItem(at: folder) }
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
+    defer { try? FileManager.default.removeItem(at: directory) }
     do {
       try FileManager.default.createDirectory(
-        at: folder, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
-      for (name, bytes) in files { try Data(bytes).write(to: folder.appendingPathComponent(name)) }
+        at: directory, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
+      for (name, bytes) in files { try Data(bytes).write(to: directory.appendingPathComponent(name)) }
     } catch {
-      throw ObservabilityError.inputOutput("\(folder.path): cannot write temporary files")
+      throw ObservabilityError.inputOutput("\(directory.path): cannot write temporary files")
     }
     let child: ChildProcess
     do {
       child = try ChildProcess(
-        [path] + arguments(folder.path), errors: .output, environment: ["TMPDIR": folder.path])
+        [path] + arguments(directory.path), errors: .output, environment: ["TMPDIR": directory.path])
     } catch {
       throw ObservabilityError.missingTool("\(error)")
     }
@@ -59,6 +60,6 @@ struct ExternalTool: Sendable {
       throw Run.Interrupted()
     }
     let status = child.wait().status
-    return (status, output, Array((try? Data(contentsOf: folder.appendingPathComponent("result"))) ?? Data()))
+    return (status, output, Array((try? Data(contentsOf: directory.appendingPathComponent("result"))) ?? Data()))
   }
 }

@@ -4,7 +4,7 @@ import FaultlineReports
 import FaultlineTelemetry
 import Foundation
 
-/// The traces in a run's folder, for reading in a terminal.
+/// The traces in a run's directory, for reading in a terminal.
 package struct StoredTraces {
   private struct Attribute: Decodable {
     struct Value: Decodable {
@@ -61,8 +61,8 @@ package struct StoredTraces {
   private var spans: [StoredSpan] = []
   package var isEmpty: Bool { spans.isEmpty }
 
-  package init(of folder: String) throws {
-    let (path, bytes) = try RunFolder.file(OTLPTrace.name, of: folder)
+  package init(of directory: String) throws {
+    let (path, bytes) = try RunDirectory.file(OTLPTrace.name, of: directory)
     for (number, bytes) in bytes.split(separator: UInt8(ascii: "\n")).enumerated() {
       guard let line = try? JSONDecoder().decode(Line.self, from: Data(bytes)) else {
         throw ObservabilityError.badInput(

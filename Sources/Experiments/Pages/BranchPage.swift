@@ -55,7 +55,11 @@ package struct BranchPage {
   }
 
   private var svg: Markup {
-    let (width, height, left, top, bottom) = (1_000.0, 280.0, 60.0, 16.0, 30.0)
+    let width = 1_000.0
+    let height = 280.0
+    let left = 60.0
+    let top = 16.0
+    let bottom = 30.0
     var svg = SVGText(width: width, height: height, title: "Share of futures that fail", style: "")
     let from = points.first?.at.nanoseconds ?? 0
     let until = max(points.last?.at.nanoseconds ?? 1, from + 1)
@@ -66,7 +70,8 @@ package struct BranchPage {
     let marks = [(0.0, "0 %"), (0.25, "25 %"), (0.5, "50 %"), (0.75, "75 %"), (1.0, "100 %")]
     svg.shares(marks, from: left, to: width - 20, gap: 6, y: y)
     for point in points {
-      let (share, moment) = (point.share, HumanFormat.moment(point.at.nanoseconds))
+      let share = point.share
+      let moment = HumanFormat.moment(point.at.nanoseconds)
       svg.line(
         "interval", from: (x(point), y(share.low ?? 0)), to: (x(point), y(share.high ?? 1)),
         title:

@@ -54,7 +54,8 @@ struct Lanes {
     }
     let spacing = max(1, record.summary.virtualNS / 2_000)
     for (_, lines) in record.output.lines.grouped(by: { [Int64($0.process), $0.at.nanoseconds / spacing] }) {
-      let (at, highlighted) = (lines[0].at.nanoseconds, lines.filter(\.isHighlighted))
+      let at = lines[0].at.nanoseconds
+      let highlighted = lines.filter(\.isHighlighted)
       let shown = (highlighted.isEmpty ? lines : highlighted).prefix(4).map { String($0.text.prefix(200)) }
       let label =
         shown.joined(separator: "\n") + (lines.count > shown.count ? "\nand \(lines.count - shown.count) more" : "")

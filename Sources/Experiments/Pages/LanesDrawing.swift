@@ -30,7 +30,9 @@ package struct LanesDrawing {
       style: alone ? PageFrame.style : "")
     drawFaults(&svg)
     for (place, process) in lanes.rows.enumerated() {
-      let (name, lane, y) = (record.processes[process], lanes.all[process], top + Double(place) * row)
+      let name = record.processes[process]
+      let lane = lanes.all[process]
+      let y = top + Double(place) * row
       svg.text(name, "label", x: 4, y: y + 17)
       svg.line("base", from: (left, y + row - 0.5), to: (width - 14, y + row - 0.5))
       for piece in lane.role { draw(piece, name, y, &svg) }
@@ -66,14 +68,16 @@ package struct LanesDrawing {
           "fault", x: from, y: top + Double(lane) * row, width: until - from, height: row - 1, title: strike.words)
       }
       if strike.fault < 12, named.insert(strike.fault).inserted {
-        let (name, y) = (record.faults[strike.fault].name, top - 6 - Double(strike.fault % 3) * 12)
+        let name = record.faults[strike.fault].name
+        let y = top - 6 - Double(strike.fault % 3) * 12
         svg.text("↯ \(name)", "fault-name", x: from + 3, y: y)
       }
     }
   }
 
   private func draw(_ piece: Lanes.Piece, _ name: String, _ y: Double, _ svg: inout SVGText) {
-    let (from, until) = (x(piece.from), x(piece.until))
+    let from = x(piece.from)
+    let until = x(piece.until)
     guard until - from >= 0.5 else { return }
     svg.rect(
       "lane \(piece.kind)", x: from, y: y + 3, width: until - from, height: row - 7,
@@ -89,7 +93,8 @@ package struct LanesDrawing {
     var shares = [Double](repeating: 0, count: 365)
     let size = (width - left - 14) / Double(shares.count)
     for piece in pieces {
-      let (from, until) = ((x(piece.from) - left) / size, (x(piece.until) - left) / size)
+      let from = (x(piece.from) - left) / size
+      let until = (x(piece.until) - left) / size
       for part in shares.indices.dropFirst(Int(from)).prefix(while: { Double($0) < until }) {
         shares[part] += min(until, Double(part + 1)) - max(from, Double(part))
       }

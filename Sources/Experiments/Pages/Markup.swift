@@ -28,7 +28,7 @@ package struct Markup: ExpressibleByStringInterpolation {
 
   package init(stringInterpolation: StringInterpolation) { text = stringInterpolation.text }
 
-  /// A file from the folder `Page`. These files are part of the program, so their content is trusted.
+  /// A file from the directory `Page`. These files are part of the program, so their content is trusted.
   package init(resource: UnsafePointer<CChar>) { text = String(cString: resource) }
 
   package static func += (left: inout Markup, right: Markup) { left.text += right.text }

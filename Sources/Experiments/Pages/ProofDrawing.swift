@@ -3,7 +3,10 @@ import FaultlineHistories
 /// The operations that show an anomaly, each as a bar from its call to its end, with an arrow for each edge of their cycle.
 package struct ProofDrawing {
   private static let mostRows = 40
-  private static let (width, left, right, rowHeight) = (960.0, 70.0, 90.0, 64.0)
+  private static let width = 960.0
+  private static let left = 70.0
+  private static let right = 90.0
+  private static let rowHeight = 64.0
 
   private let proof: Proof
   /// All calls and ends in their order. The drawing keeps this order, and not the durations, which can differ by a factor of thousands.
@@ -55,7 +58,8 @@ package struct ProofDrawing {
       svg.text(line.label, "label", x: 30, y: y(row) + 4, anchor: "middle")
     }
     for edge in proof.edges where max(edge.from, edge.to) < rows.count {
-      let (from, to) = (y(edge.from), y(edge.to))
+      let from = y(edge.from)
+      let to = y(edge.to)
       if edge.to == edge.from + 1 {
         svg.line("stroke lit", from: (30, from + 10), to: (30, to - 12), title: edge.reason)
         svg.head("lit", from: (30, from), to: (30, to - 12))

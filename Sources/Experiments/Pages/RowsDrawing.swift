@@ -32,11 +32,13 @@ package struct RowsDrawing {
   /// nil if there is nothing to draw.
   package var svg: String? {
     guard !rows.isEmpty else { return nil }
-    let (top, bottom) = (14.0, 14.0 + step * Double(rows.count))
+    let top = 14.0
+    let bottom = 14.0 + step * Double(rows.count)
     var svg = SVGText(width: width, height: bottom + 44, title: title, style: PageFrame.style)
     svg.rect("ground", x: 0, y: 0, width: width, height: bottom + 44, title: title)
     if let band {
-      let (from, to) = (place(band.lowerBound), place(band.upperBound))
+      let from = place(band.lowerBound)
+      let to = place(band.upperBound)
       svg.shape(
         "band", [(from, top), (to, top), (to, bottom), (from, bottom)], hue: 0, title: "where figures may lie")
     }
@@ -63,7 +65,8 @@ package struct RowsDrawing {
   }
 
   private func place(_ value: Double) -> Double {
-    let (low, high) = (axis.first!.value, axis.last!.value)
+    let low = axis.first!.value
+    let high = axis.last!.value
     return left + min(1, max(0, (value - low) / (high - low))) * (width - left - 24)
   }
 }

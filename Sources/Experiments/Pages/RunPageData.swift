@@ -39,7 +39,10 @@ struct RunPageData {
   // MARK: Columns
 
   private mutating func add(_ trace: EventTrace) {
-    let (messages, changes, operations, tick) = (trace.messages, trace.changes, trace.operations, tick)
+    let messages = trace.messages
+    let changes = trace.changes
+    let operations = trace.operations
+    let tick = tick
     deltas("at", trace.events.lazy.map { $0.at / tick })
     plain("event", trace.events.lazy.map(\.kind.rawValue))
     // The process, message and cause of an arrival are stored with the message that ended in this event.
@@ -179,7 +182,9 @@ struct RunPageData {
   private var tick: Int64 { (record.trace?.end.nanoseconds ?? 0) < 10_000_000_000 ? 1 : 1_000 }
 
   private var header: [UInt8] {
-    let (summary, trace, focus) = (record.summary, record.trace, story.focus)
+    let summary = record.summary
+    let trace = record.trace
+    let focus = story.focus
     var header: [String: Any] = [
       "end": trace?.end.nanoseconds ?? summary.virtualNS, "tick": tick, "hasTrace": trace != nil,
       "nodes": trace?.nodes ?? record.processes.count, "processes": record.processes, "rows": lanes.rows,

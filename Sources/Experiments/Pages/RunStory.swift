@@ -80,8 +80,10 @@ package struct RunStory {
     switch last.kind {
     case .message where last.detail > 0, .request where last.detail > 0:
       let place = Int(last.detail) - 1
-      let (message, words) = (trace.messages[place], trace.words(of: place))
-      let (kind, sender) = (trace.kinds[Int(message.kind)], trace.processes[Int(message.from)])
+      let message = trace.messages[place]
+      let words = trace.words(of: place)
+      let kind = trace.kinds[Int(message.kind)]
+      let sender = trace.processes[Int(message.from)]
       let waited = message.outcome == .waited
       return "It happened as \(node) took in \(kind) from \(sender)\(words.isEmpty ? "" : " (\(words))"), "
         + "sent at \(HumanFormat.moment(trace.sentAt(place)))"
@@ -117,7 +119,8 @@ package struct RunStory {
   private var repetitions: [String] {
     guard summary.violations.isEmpty, record.explanation == nil else { return [] }
     return again.prefix(3).map { group in
-      let (first, count) = (group[0], group.count)
+      let first = group[0]
+      let count = group.count
       let times = group.prefix(4).map { HumanFormat.moment($0.atNS) }.joined(separator: ", ")
       let deeds = Set(group.flatMap(\.actions).map(\.remedy)).sorted()
       var sentence =
@@ -267,7 +270,8 @@ package struct RunStory {
     let over = strikes.filter { ($0.until ?? .max) < moment }.sorted { $0.until! > $1.until! }
     if !over.isEmpty {
       let told = over.prefix(3).map { strike in
-        let (from, until) = (HumanFormat.moment(strike.from), HumanFormat.moment(strike.until!))
+        let from = HumanFormat.moment(strike.from)
+        let until = HumanFormat.moment(strike.until!)
         let time = strike.until == strike.from ? "at \(from)" : "from \(from) to \(until)"
         return "\(strike.name) \(time), which had ended \(HumanFormat.duration(moment - strike.until!)) before"
       }

@@ -77,7 +77,8 @@ package struct RunText {
     return ["  The last that \(node) heard:"]
       + last.reversed().map { place in
         let message = trace.messages[place]
-        let (kind, from) = (trace.kinds[Int(message.kind)], trace.processes[Int(message.from)])
+        let kind = trace.kinds[Int(message.kind)]
+        let from = trace.processes[Int(message.from)]
         return "    \(HumanFormat.moment(trace.endedAt(place))) \(kind) from \(from): \(trace.words(of: place))"
       }
   }

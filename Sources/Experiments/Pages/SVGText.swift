@@ -41,9 +41,11 @@ package struct SVGText {
 
   /// The head of an arrow.
   mutating func head(_ kind: String, from: (Double, Double), to: (Double, Double)) {
-    let (dx, dy) = (to.0 - from.0, to.1 - from.1)
+    let dx = to.0 - from.0
+    let dy = to.1 - from.1
     let length = max(0.001, (dx * dx + dy * dy).squareRoot())
-    let (ux, uy) = (dx / length * 6, dy / length * 6)
+    let ux = dx / length * 6
+    let uy = dy / length * 6
     // The two strokes are at 23° to the line: cosine 0.92, sine 0.39.
     func wing(_ side: Double) -> Markup {
       "\(to.0 - ux * 0.92 + side * uy * 0.39) \(to.1 - uy * 0.92 - side * ux * 0.39)"

@@ -37,7 +37,8 @@ package struct SpacetimeDrawing {
     var drawn = 0
     var left = 0
     for (place, message) in trace.messages.enumerated() {
-      let (sent, ends) = (trace.sentAt(place), trace.endedAt(place))
+      let sent = trace.sentAt(place)
+      let ends = trace.endedAt(place)
       if sent > window.upperBound { break }
       guard let from = places[Int(message.from)], let to = places[Int(message.to)], ends >= window.lowerBound
       else { continue }
@@ -78,7 +79,10 @@ package struct SpacetimeDrawing {
   ) {
     var isLost = false
     if case .lost = message.outcome { isLost = true }
-    var (x1, y1, x2, y2) = (x(start.at), start.y, x(end.at), end.y)
+    var x1 = x(start.at)
+    var y1 = start.y
+    var x2 = x(end.at)
+    var y2 = end.y
     if isLost, x2 - x1 < 6 { (x2, y2) = (x1 + 6, y1 + (y2 - y1) * 0.4) }
     let kind =
       isLost
@@ -87,7 +91,8 @@ package struct SpacetimeDrawing {
         ? "under-way"
         : message.isHeld ? "held" : message.isCopy ? "copy" : message.fault >= 0 ? "affected" : "delivered"
     // Clips the line at the edges of the drawing.
-    let (lowest, highest) = (left, width - 14)
+    let lowest = left
+    let highest = width - 14
     guard x2 >= lowest, x1 <= highest else { return }
     let slope = x2 == x1 ? 0 : (y2 - y1) / (x2 - x1)
     if x1 < lowest { (x1, y1) = (lowest, y1 + slope * (lowest - x1)) }

@@ -16,7 +16,8 @@ package struct BranchTurn: Sendable {
   /// - Parameter end: when the run has failed.
   package init?(_ points: [BranchPoint], until end: Instant, _ recording: Recording) {
     guard let open = points.lastIndex(where: { $0.share.value < 0.9 }) else { return nil }
-    let (from, until) = (points[open].at, open + 1 < points.count ? points[open + 1].at : max(end, points[open].at))
+    let from = points[open].at
+    let until = open + 1 < points.count ? points[open + 1].at : max(end, points[open].at)
     sentence =
       "The failure became inevitable between \(HumanFormat.moment(from.nanoseconds)) and \(HumanFormat.moment(until.nanoseconds))."
     var all: [(at: Instant, host: String, text: String, matters: Bool)] = []

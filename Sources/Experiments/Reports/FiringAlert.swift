@@ -1,4 +1,4 @@
-/// A time during which an alert fired. `alerts.json` in the folder of a rehearsed run is a list of them.
+/// A time during which an alert fired. `alerts.json` in the directory of a rehearsed run is a list of them.
 package struct FiringAlert: Hashable, Sendable, Codable {
   package static let file = "alerts.json"
 
@@ -16,6 +16,9 @@ package struct FiringAlert: Hashable, Sendable, Codable {
   }
 
   package init(name: String, instance: String?, from: Int64, until: Int64) {
-    (self.name, self.instance, self.from, self.until) = (name, instance, from, until)
+    self.name = name
+    self.instance = instance
+    self.from = from
+    self.until = until
   }
 }

@@ -103,7 +103,8 @@ package struct JSONText: Sendable {
     text.append(first ? "\"" : ",\"")
     text.append(name)
     text.append("\":")
-    (first, afterKey) = (false, true)
+    first = false
+    afterKey = true
   }
 
   package mutating func key(text name: String) {

@@ -28,7 +28,8 @@ package enum OpenMetricsText {
   package static let bounds = Histogram.bounds.map { "\(Double($0) / 1e9)" } + ["+Inf"]
 
   package static func rows(of series: SampledMetrics.Series, _ source: TelemetrySource) -> [Row] {
-    let (names, labels) = (series.metric.seriesNames, source.labelText(of: series))
+    let names = series.metric.seriesNames
+    let labels = source.labelText(of: series)
     guard series.metric.kind == .histogram else {
       return [
         Row(name: names[0], labels: labels, values: series.values, isInBillionths: series.metric.isInBillionths)

@@ -92,10 +92,10 @@ package struct RunRecord: Sendable {
   /// What cannot be shown, with one sentence for each part.
   package private(set) var lacking: [String] = []
 
-  /// The name of the file that `shrink` writes into the folder of a run.
+  /// The name of the file that `shrink` writes into the directory of a run.
   package static let smallestName = "smallest.yaml"
 
-  /// Reads a file from the folder of a run, or returns the reason why it cannot be read.
+  /// Reads a file from the directory of a run, or returns the reason why it cannot be read.
   package typealias Files = (_ name: String) -> Result<[UInt8], Unreadable>
 
   package struct Unreadable: Error {

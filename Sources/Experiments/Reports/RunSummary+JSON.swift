@@ -5,7 +5,8 @@ extension RunSummary {
   /// The content of `summary.json`, indented by two spaces per level, with a newline at the end.
   package func summaryJSON() -> [UInt8] {
     var summary = self
-    (summary.file, summary.artifacts) = (nil, nil)
+    summary.file = nil
+    summary.artifacts = nil
     return JSONText.document(summary, .indented)
   }
 

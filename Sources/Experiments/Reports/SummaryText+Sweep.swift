@@ -57,7 +57,8 @@ extension Page {
   /// The worst verdict of a scenario's runs, and how many runs have it.
   static func sentence(_ summaries: [RunSummary]) -> String {
     let worst = worst(of: summaries)
-    let (number, all) = (summaries.count { $0.verdict == worst }, summaries.count)
+    let number = summaries.count { $0.verdict == worst }
+    let all = summaries.count
     let runs = HumanFormat.count(UInt64(all), "run")
     let of =
       all == 1 ? "" : all > number ? " in \(HumanFormat.count(UInt64(number))) of \(runs)" : " in all \(runs)"

@@ -97,7 +97,8 @@ package struct Page {
   }
 
   mutating func traffic(_ summary: RunSummary) {
-    let (operations, messages) = (summary.operations, summary.messages)
+    let operations = summary.operations
+    let messages = summary.messages
     let open = operations.invoked &- operations.ok &- operations.fail &- operations.info
     counts(
       "operations", [(operations.invoked, "invoked"), (operations.ok, "ok")],
@@ -138,7 +139,8 @@ package struct Page {
       summary.measures.first { $0.name == name }.map { UInt64(max(0, $0[.mean])) } ?? 0
     }
     guard count("snapshots_taken") > 0 else { return }
-    let (bytes, saved) = (count("snapshot_bytes"), count("snapshot_bytes_saved"))
+    let bytes = count("snapshot_bytes")
+    let saved = count("snapshot_bytes_saved")
     labelled(
       "snapshots",
       [

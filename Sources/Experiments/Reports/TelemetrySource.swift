@@ -8,7 +8,7 @@ package struct TelemetrySource: Sendable {
   let settings: TelemetrySettings
   private let nodes: Int
   private let scenario: String
-  /// The seed and the beginning of the digest, as in the name of the run's folder.
+  /// The seed and the beginning of the digest, as in the name of the run's directory.
   private let run: String
   private let version: String
   /// When the counters were zero.
@@ -22,8 +22,12 @@ package struct TelemetrySource: Sendable {
     run: String,
     version: String
   ) {
-    (self.recording, self.settings, self.nodes) = (recording, settings, nodes)
-    (self.scenario, self.run, self.version) = (scenario, run, version)
+    self.recording = recording
+    self.settings = settings
+    self.nodes = nodes
+    self.scenario = scenario
+    self.run = run
+    self.version = version
   }
 
   /// The telemetry of a live node, which has the name of its cluster in the place of a scenario's.
@@ -122,7 +126,8 @@ package struct TelemetrySource: Sendable {
 /// Source: OTLP 1.x, "JSON Protobuf Encoding". IDs are hexadecimal, enums are numbers, and 64-bit integers are text.
 extension JSONText {
   mutating func attribute(_ name: String, _ text: String) {
-    var (name, value) = (name, text)
+    var name = name
+    var value = text
     elements { text in
       text.append(#"{"key":"#)
       name.withUTF8 { text.append(quoted: $0) }

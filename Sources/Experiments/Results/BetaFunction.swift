@@ -50,7 +50,8 @@ package enum StudentT {
   /// 0.95.
   package static func quantile(confidence: Double, freedom: Double) -> Double {
     let share = (1 + confidence) / 2
-    var (low, high) = (0.0, 1.0)
+    var low = 0.0
+    var high = 1.0
     while cumulative(high, freedom: freedom) < share, high < 1e12 { high *= 2 }
     for _ in 0..<200 {
       let middle = (low + high) / 2

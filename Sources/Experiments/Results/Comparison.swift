@@ -20,7 +20,7 @@ package enum Comparison {
     }
     guard !verdicts.isEmpty else {
       throw .bad(
-        path: after.folder, "has no seed in common with \(before.folder); expected sweeps of the same scenarios")
+        path: after.directory, "has no seed in common with \(before.directory); expected sweeps of the same scenarios")
     }
     let adjusted = PairedTests.holm(differences.map(\.wilcoxon))
     for index in differences.indices {
@@ -28,7 +28,7 @@ package enum Comparison {
       differences[index].change = change(differences[index])
     }
     return SweepComparison(
-      before: before.folder, after: after.folder, verdicts: verdicts, differences: differences, notes: pairing.notes
+      before: before.directory, after: after.directory, verdicts: verdicts, differences: differences, notes: pairing.notes
     )
   }
 
@@ -60,15 +60,16 @@ package enum Comparison {
     var notes: [String] = []
 
     init(_ before: ResultSet, _ after: ResultSet) throws(ResultError) {
-      let (old, new) = (try before.sets(), try after.sets())
+      let old = try before.sets()
+      let new = try after.sets()
       for (id, set) in old {
         guard let (otherID, other) = new.first(where: { $0.set.scenario == set.scenario }) else {
-          notes.append("\(set.scenario): only in \(before.folder)")
+          notes.append("\(set.scenario): only in \(before.directory)")
           continue
         }
         for (number, point) in set.points.enumerated() {
           guard let otherNumber = other.points.firstIndex(where: { $0.settings == point.settings }) else {
-            notes.append("\(set.scenario) at \(point.settings): only in \(before.folder)")
+            notes.append("\(set.scenario) at \(point.settings): only in \(before.directory)")
             continue
           }
           points.append(
@@ -77,11 +78,11 @@ package enum Comparison {
               after: (after, otherID, otherNumber), command: other.points[otherNumber].command))
         }
         for point in other.points where !set.points.contains(where: { $0.settings == point.settings }) {
-          notes.append("\(set.scenario) at \(point.settings): only in \(after.folder)")
+          notes.append("\(set.scenario) at \(point.settings): only in \(after.directory)")
         }
       }
       for (_, set) in new where !old.contains(where: { $0.set.scenario == set.scenario }) {
-        notes.append("\(set.scenario): only in \(after.folder)")
+        notes.append("\(set.scenario): only in \(after.directory)")
       }
     }
   }
@@ -90,7 +91,9 @@ package enum Comparison {
 
   private static func verdicts(_ pair: PointPair) throws(ResultError) -> SweepComparison.Verdicts {
     let old = Dictionary(try rows(pair.before).map { ($0.seed, $0.verdict) }) { _, last in last }
-    var (pairs, broken, mended) = (0, 0, 0)
+    var pairs = 0
+    var broken = 0
+    var mended = 0
     var example: (seed: Int64, sentence: String, replay: String)?
     for row in try rows(pair.after) {
       guard let earlier = old[row.seed] else { continue }

@@ -17,7 +17,8 @@ struct CumulativeDrawing {
   init(_ all: [SweepSummary.Distribution]) { self.all = Array(all.prefix(Self.most)) }
 
   var svg: Markup {
-    let (low, high) = (all.map { $0.values.first! }.min()!, all.map { $0.values.last! }.max()!)
+    let low = all.map { $0.values.first! }.min()!
+    let high = all.map { $0.values.last! }.max()!
     let name = all[0].name.inWords
     var svg = SVGText(width: width, height: height, title: "\(name): cumulative share of the seeds", style: "")
     svg.text(name, "label", x: 4, y: 14)

@@ -43,7 +43,8 @@ struct GridMaps {
 
   private func map(_ html: inout Markup, _ title: String, unit: String, _ values: [Double?]) {
     let known = values.compactMap(\.self)
-    let (low, high) = (known.min() ?? 0, known.max() ?? 0)
+    let low = known.min() ?? 0
+    let high = known.max() ?? 0
     let columns = keys.count > 1 ? distinct(keys[1]) : [""]
     html +=
       "<div class=\"scroll\"><table class=\"map\"><caption>\(title)</caption><thead><tr><th>\(keys.first ?? "")</th>"

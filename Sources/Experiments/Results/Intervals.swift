@@ -32,7 +32,8 @@ package enum Intervals {
   /// they are the greatest rank r with P(X < r) ≤ 2.5 %, and the least with P(X ≥ r) ≤ 2.5 %. A rank is nil if there is
   /// no such value.
   package static func ranks(_ percent: Int, of n: Int) -> (low: Int?, high: Int?) {
-    let (q, tail) = (Double(percent) / 100, (1 - confidence) / 2)
+    let q = Double(percent) / 100
+    let tail = (1 - confidence) / 2
     let counts = 0..<(n + 1)
     let low = counts.partitioningIndex { Binomial.cumulative($0, trials: n, probability: q) > tail }
     let high = counts.partitioningIndex { 1 - Binomial.cumulative($0, trials: n, probability: q) <= tail } + 1

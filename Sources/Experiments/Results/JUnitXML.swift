@@ -15,7 +15,7 @@ package struct JUnitXML {
     package var sentence: String
     package var replay: String
     package var wallNS: Int64
-    /// The path of the run's page, or of the folder with its files if there is no page; nil if no files were kept.
+    /// The path of the run's page, or of the directory with its files if there is no page; nil if no files were kept.
     package var attachment: String?
 
     package init(

@@ -26,7 +26,8 @@ package struct Pairs {
   package init(without: ResultSet, with: ResultSet, measures: [String], command: String) throws(ResultError) {
     self.command = command
     let differences = try Comparison.of(without, with).differences
-    let (before, after) = (try without.summary(), try with.summary())
+    let before = try without.summary()
+    let after = try with.summary()
     for measure in measures {
       var found: [Row] = []
       for point in after.points {

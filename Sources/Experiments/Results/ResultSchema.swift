@@ -1,7 +1,7 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// The tables of a result set. `docs/sweeps.md` describes them.
+/// The tables of a result set. `docs/how-to/sweeps.md` describes them.
 enum ResultSchema {
   /// `FLTR`. In the file's header, this distinguishes result sets from other SQLite databases.
   static let applicationID = 0x464C_5452

@@ -6,35 +6,35 @@ extension ResultSet {
   /// Merges the runs of several sets into a new one, which is created either completely or not at all.
   ///
   /// - Parameter note: called with warnings that do not stop the merge.
-  /// - Throws: `ResultError` if a folder holds no valid result set, if two sets ran different contents or versions of a
+  /// - Throws: `ResultError` if a directory holds no valid result set, if two sets ran different contents or versions of a
   ///   scenario, or if two sets contain the same seed.
   package static func merge(
-    _ folders: [String], into folder: String, note: (String) -> Void = { _ in }
+    _ directories: [String], into directory: String, note: (String) -> Void = { _ in }
   ) throws(ResultError) -> ResultSet {
-    guard !exists(in: folder) else {
-      throw .bad(path: folder, "holds results already; expected a folder without any for what is merged")
+    guard !exists(in: directory) else {
+      throw .bad(path: directory, "holds results already; expected a directory without any for what is merged")
     }
     var parts: [ResultSet] = []
-    for folder in folders { parts.append(try open(folder)) }
+    for directory in directories { parts.append(try open(directory)) }
     do {
-      try ConfinedPath(folder).createDirectory()
+      try ConfinedPath(directory).createDirectory()
     } catch {
-      throw .inputOutput(path: folder, "cannot make the folder: \(error)")
+      throw .inputOutput(path: directory, "cannot make the directory: \(error)")
     }
-    let partial = "\(folder)/.\(fileName).\(getpid()).partial"
+    let partial = "\(directory)/.\(fileName).\(getpid()).partial"
     try? FileManager.default.removeItem(atPath: partial)
     do throws(ResultError) {
-      let whole = ResultSet(folder: folder, file: try connect(partial, readOnly: false))
+      let whole = ResultSet(directory: directory, file: try connect(partial, readOnly: false))
       try whole.write { try ResultSchema.create($0) }
       for part in parts { try whole.take(part, note: note) }
     } catch {
       try? FileManager.default.removeItem(atPath: partial)
       throw error
     }
-    guard rename(partial, path(in: folder)) == 0 else {
-      throw .inputOutput(path: folder, "cannot put the results in their place: \(String(cString: strerror(errno)))")
+    guard rename(partial, path(in: directory)) == 0 else {
+      throw .inputOutput(path: directory, "cannot put the results in their place: \(String(cString: strerror(errno)))")
     }
-    return try open(folder)
+    return try open(directory)
   }
 
   private func take(_ part: ResultSet, note: (String) -> Void) throws(ResultError) {
@@ -45,10 +45,10 @@ extension ResultSet {
         var sameBuild = set
         sameBuild.build = found.build
         if let reason = sameBuild.difference(from: found) {
-          throw .bad(path: part.folder, "\(reason); expected parts of one sweep")
+          throw .bad(path: part.directory, "\(reason); expected parts of one sweep")
         }
         if set.build != found.build {
-          note("\(part.folder): '\(set.scenario)' is of build \(set.build), others of build \(found.build)")
+          note("\(part.directory): '\(set.scenario)' is of build \(set.build), others of build \(found.build)")
         }
         mine = id
         for range in try read({ try Self.seeds(of: found, $0) }).ranges { seeds.insert(range) }
@@ -60,7 +60,7 @@ extension ResultSet {
         let earlier = try self.version(of: set.scenario) ?? SystemVersion()
         if let change = version.change(from: earlier) {
           throw .bad(
-            path: part.folder,
+            path: part.directory,
             "holds '\(set.scenario)' with another version of the program: \(change); expected parts of one version")
         }
         version.merge(earlier)
@@ -117,6 +117,6 @@ extension ResultSet {
       many > 1 ? " and \(many - 1) more that are in an earlier part too" : ", which is in an earlier part too"
     let differing = same ? "" : ", and not all with the same digest"
     throw ResultError.bad(
-      path: part.folder, "holds \(place)\(others)\(differing); expected parts that share no seed")
+      path: part.directory, "holds \(place)\(others)\(differing); expected parts that share no seed")
   }
 }

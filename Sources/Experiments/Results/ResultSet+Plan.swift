@@ -42,12 +42,12 @@ extension ResultSet {
   /// Adds a plan to the result set. If the scenario is already there, only adds the seeds.
   ///
   /// - Returns: the id of the set.
-  /// - Throws: `ResultError` if the folder holds a scenario of this name with different contents, or from another
+  /// - Throws: `ResultError` if the directory holds a scenario of this name with different contents, or from another
   ///   version or build.
   package func enter(_ plan: PlannedSet) throws(ResultError) -> Int64 {
     if let (id, found) = try sets().first(where: { $0.set.scenario == plan.scenario }) {
       if let reason = found.difference(from: plan) {
-        throw .bad(path: folder, "\(reason); give the sweep another folder with --out")
+        throw .bad(path: directory, "\(reason); give the sweep another directory with --out")
       }
       try write { database in
         var seeds = try Self.seeds(of: found, database)

@@ -4,41 +4,41 @@ import Foundation
 
 /// The results of a sweep: `DIR/results.sqlite`.
 package struct ResultSet: Sendable {
-  package let folder: String
+  package let directory: String
   let file: DatabaseFile
 
   static let fileName = "results.sqlite"
 
-  package var path: String { Self.path(in: folder) }
+  package var path: String { Self.path(in: directory) }
 
-  static func path(in folder: String) -> String { (folder.hasSuffix("/") ? folder : folder + "/") + fileName }
+  static func path(in directory: String) -> String { (directory.hasSuffix("/") ? directory : directory + "/") + fileName }
 
   // MARK: Opening
 
   /// Opens an existing result set, after checking its complete contents.
   ///
   /// - Throws: `ResultError` if there is no file, if it is another database, or if it is damaged.
-  package static func open(_ folder: String, readOnly: Bool = true) throws(ResultError) -> ResultSet {
-    let path = path(in: folder)
-    guard FileManager.default.fileExists(atPath: folder) else {
-      throw .bad(path: folder, "there is no such folder; expected one that a sweep has written")
+  package static func open(_ directory: String, readOnly: Bool = true) throws(ResultError) -> ResultSet {
+    let path = path(in: directory)
+    guard FileManager.default.fileExists(atPath: directory) else {
+      throw .bad(path: directory, "there is no such directory; expected one that a sweep has written")
     }
     guard FileManager.default.fileExists(atPath: path) else {
-      throw .bad(path: folder, "holds no \(fileName); expected a folder that a sweep has written")
+      throw .bad(path: directory, "holds no \(fileName); expected a directory that a sweep has written")
     }
-    let set = ResultSet(folder: folder, file: try connect(path, readOnly: readOnly))
+    let set = ResultSet(directory: directory, file: try connect(path, readOnly: readOnly))
     try set.check()
     return set
   }
 
-  /// Opens the result set in a folder, or creates it if there is none yet.
-  package static func openOrCreate(_ folder: String) throws(ResultError) -> ResultSet {
+  /// Opens the result set in a directory, or creates it if there is none yet.
+  package static func openOrCreate(_ directory: String) throws(ResultError) -> ResultSet {
     do {
-      try ConfinedPath(folder).createDirectory()
+      try ConfinedPath(directory).createDirectory()
     } catch {
-      throw .inputOutput(path: folder, "cannot make the folder: \(error)")
+      throw .inputOutput(path: directory, "cannot make the directory: \(error)")
     }
-    let set = ResultSet(folder: folder, file: try connect(path(in: folder), readOnly: false))
+    let set = ResultSet(directory: directory, file: try connect(path(in: directory), readOnly: false))
     // A full disk or a kill before the first transaction leaves an empty file, which SQLite takes for a new database.
     if try set.read(Self.isEmpty) { try set.write { try ResultSchema.create($0) } } else { try set.check() }
     return set
@@ -48,20 +48,20 @@ package struct ResultSet: Sendable {
     try database.first(Int.self, "PRAGMA page_count") == 0
   }
 
-  /// Whether a folder has results. An empty file does not count.
-  package static func exists(in folder: String) -> Bool {
-    let attributes = try? FileManager.default.attributesOfItem(atPath: path(in: folder))
+  /// Whether a directory has results. An empty file does not count.
+  package static func exists(in directory: String) -> Bool {
+    let attributes = try? FileManager.default.attributesOfItem(atPath: path(in: directory))
     return attributes.map { ($0[.size] as? Int) != 0 } ?? false
   }
 
-  /// Whether a folder contains a file for results, even if it is empty.
-  package static func hasFile(in folder: String) -> Bool {
-    FileManager.default.fileExists(atPath: path(in: folder))
+  /// Whether a directory contains a file for results, even if it is empty.
+  package static func hasFile(in directory: String) -> Bool {
+    FileManager.default.fileExists(atPath: path(in: directory))
   }
 
-  /// The number of runs in a folder, without checking their contents; nil if it has no results.
-  package static func count(in folder: String) -> Int? {
-    guard exists(in: folder), let file = try? connect(path(in: folder), readOnly: true) else { return nil }
+  /// The number of runs in a directory, without checking their contents; nil if it has no results.
+  package static func count(in directory: String) -> Int? {
+    guard exists(in: directory), let file = try? connect(path(in: directory), readOnly: true) else { return nil }
     return try? file.read { try $0.first(Int.self, "SELECT count(*) FROM runs") }
   }
 

@@ -34,7 +34,9 @@ package struct RunRow: Hashable, Sendable, Codable {
   package init(_ summary: RunSummary, fingerprint: String?, cpuNS: Int64) {
     self.summary = summary
     // The results of a sweep do not have these, so a worker need not send them.
-    (self.summary.faults, self.summary.incidents, self.summary.violations) = ([], [], [])
+    self.summary.faults = []
+    self.summary.incidents = []
+    self.summary.violations = []
     self.summary.description = ""
     faults = summary.faults.map(Fault.init)
     self.cpuNS = cpuNS

@@ -60,7 +60,8 @@ struct SettingCurves {
       lowest < highest
     else { return "" }
     // No measure is negative, and no share is above 100 %.
-    let (low, high) = (max(lowest, 0), unit == "%" ? min(highest, 100) : highest)
+    let low = max(lowest, 0)
+    let high = unit == "%" ? min(highest, 100) : highest
     func x(_ value: Int) -> Double { left + Double(value) / Double(values.count - 1) * (width - left - right) }
     func y(_ figure: Double) -> Double {
       height - bottom - min(max((figure - low) / (high - low), 0), 1) * (height - top - bottom)

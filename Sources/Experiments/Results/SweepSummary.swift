@@ -84,7 +84,7 @@ package struct SweepSummary: Hashable, Sendable {
     package var sentence: String
     package var replay: String
     package var digest = ""
-    /// The folder with the files of that seed, if they were kept.
+    /// The directory with the files of that seed, if they were kept.
     package var artifacts: String?
 
     private enum CodingKeys: String, CodingKey {
@@ -149,7 +149,8 @@ package struct SweepSummary: Hashable, Sendable {
   /// The outcome of the runs, if there are any. Callers put it after `subject`: `failed in 4 of 200 runs`. It has no
   /// full stop.
   package var sentence: String {
-    let (failing, all) = (verdicts.failing, HumanFormat.count(UInt64(runs), "run"))
+    let failing = verdicts.failing
+    let all = HumanFormat.count(UInt64(runs), "run")
     if failing > 0, failing == runs { return failing == 1 ? "failed" : "failed in all \(all)" }
     if failing > 0 { return "failed in \(HumanFormat.count(UInt64(failing))) of \(all)" }
     if worst == .inconclusive { return "broke nothing, but not all of its \(all) prove something" }

@@ -5,7 +5,7 @@ import FaultlineWorld
 
 extension HuntPlan {
   static let keys = Section(
-    "What `faultline hunt` may do. Other commands ignore it. See [hunt.md](hunt.md).", HuntPlan()
+    "What `faultline hunt` may do. Other commands ignore it. See [hunt.md](../how-to/hunt.md).", HuntPlan()
   ) {
     Key("with", \.added, .kinds, "Further kinds of faults: `wipe`, `damage` or `io_error`.")
       .written { !$0.added.isEmpty }.otherwise("none")

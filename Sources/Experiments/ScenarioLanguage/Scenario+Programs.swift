@@ -72,7 +72,7 @@ extension CompanionSettings {
     Key<Scenario>(
       "identity", keys.format, keys.explanation, get: { $0.identity?.settings as? Self },
       set: { $0.identity = Scenario.CompanionChoice($1) }
-    ).listing(keys).otherwise("none").page("identity.md")
+    ).listing(keys).otherwise("none").page("reference/identity.md")
   }
 }
 
@@ -81,7 +81,8 @@ extension CompanionSettings {
 extension ProgramSettings {
   /// Reads the program's section of `cluster`.
   static func read(_ cluster: FieldReader, nodes: [String]) throws(ScenarioError) -> Scenario.ProgramChoice {
-    let (keys, field) = (keys(nodes), cluster.optional(section))
+    let keys = keys(nodes)
+    let field = cluster.optional(section)
     let settings = try field.map { field throws(ScenarioError) in try keys.read(field) } ?? keys.standard
     try settings.check(field, cluster.place, nodes: nodes.count)
     return Scenario.ProgramChoice(settings)

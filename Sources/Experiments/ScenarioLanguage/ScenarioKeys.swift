@@ -34,11 +34,11 @@ extension Scenario {
     Key(
       "choices", ["type": "array", "items": ScenarioSchema.choice],
       "Random choices that get a fixed value. All others still depend on the seed."
-    ).page("debugging.md#one-choice-changed")
+    ).page("how-to/debugging.md#one-choice-changed")
     Key(
       "measures", ScenarioSchema.map("The definitions of measures.", programs.flatMap { $0.measureProperties }),
       "When an election begins and ends, for measures such as `election_time`: `{election: {from: loss, until: heard}}`."
-    ).page("scenarios.md#expect")
+    ).page("reference/scenarios.md#expect")
     Key(
       "expect",
       [
@@ -48,7 +48,7 @@ extension Scenario {
         ]
       ],
       "What must hold for the run to pass."
-    ).otherwise("required for simulated programs").page("verdicts.md#default-expectations")
+    ).otherwise("required for simulated programs").page("reference/verdicts.md#default-expectations")
     Key("settle", \.settle, SettlePlan.keys.format, SettlePlan.keys.explanation)
       .listing(SettlePlan.keys).written { $0.settle != SettlePlan() }
     Key("telemetry", \.telemetry, TelemetrySettings.keys.format, TelemetrySettings.keys.explanation)
@@ -71,25 +71,25 @@ extension Scenario {
     Key("faultline", ["const": 1], "The version of the format: `1`.").required
     Key(
       "name", \.name, .name,
-      "The name of the scenario and of its folder of results. It has at most 64 characters: a to z, 0 to 9 and `-`."
+      "The name of the scenario and of its directory of results. It has at most 64 characters: a to z, 0 to 9 and `-`."
     ).required
     Key(
       "extends", ["type": "string"],
       "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`. A path such as `cluster.nodes: 1` changes a part of them."
     )
     Key("compose", ["type": "string"], "The path of a Compose file, whose services are the cluster.").page(
-      "compose.md")
+      "how-to/compose.md")
     Key(
       "images", Format<[String: String]>.texts.schema,
       "With `compose`: other images, by the name of a service or of its image.")
     Key(
       "privileges", Privileges.schema,
       "Marks the file as untrusted, and lists the host paths that it may read: `{read: [.]}`. Files that are derived from a Compose file have it."
-    ).page("compose.md#untrusted-projects")
+    ).page("how-to/compose.md#untrusted-projects")
     Key(
       "variables", Secrets.keys.schema,
       "Where the values of references such as `${env:TOKEN}` are read from. Faultline writes it instead of the values."
-    ).page("compose.md#secrets")
+    ).page("how-to/compose.md#secrets")
     Key("description", \.description, .text, "What the scenario tests. Reports include this text.").written {
       !$0.description.isEmpty
     }
@@ -108,7 +108,7 @@ extension Scenario {
     Key(
       "heal", \.heals, .word,
       "With `all`, every node recovers when its faults end. With `core`, at least a majority recovers at `heal_at`, and the other nodes stay in their failed state."
-    ).page("judging.md#liveness")
+    ).page("reference/checkers.md#liveness")
     Key(
       "on_violation", \.onViolation, .word,
       "Whether the run stops at the first violated invariant, or continues so that all expectations are checked.")
@@ -119,7 +119,7 @@ extension Scenario {
     Key(
       "schedule", \.schedule, { .schedule($0?.duration ?? Units.longestDuration) },
       "The order of events: `earliest` first, or with random delays that help to find rare bugs (`pct`, `delays` or `mixed`)."
-    ).page("search.md#schedules")
+    ).page("reference/search.md#schedules")
   }
 }
 
@@ -155,7 +155,7 @@ extension Scenario.Cluster {
     Key(
       "roles", ScenarioSchema.roles,
       "Groups of real nodes with settings of their own: `{db: {count: 3, server: {…}}, proxy: {server: {…}}}`."
-    ).page("clusters.md#roles")
+    ).page("how-to/clusters.md#roles")
     program
     Scenario.programs.filter { !$0.replacesName }.map { $0.key(someNodes) }
     Key(
@@ -164,7 +164,7 @@ extension Scenario.Cluster {
     Key(
       "variants", ScenarioSchema.variants,
       "Named alternative settings, with which faults can restart nodes: `{eager: {raft: {heartbeat: 20ms}}}`."
-    ).page("raft.md#wire-versions")
+    ).page("reference/raft.md#wire-versions")
     Key(
       "zones", ScenarioSchema.domains(.zone),
       "The zones, with the nodes in each: `{east: [n1, n2], west: [n3]}`.")
@@ -185,7 +185,7 @@ extension Scenario.Cluster {
           [["enum": .words(names), "default": .text(usual)]] + others.map { $0.key(someNodes).schema })
       ],
       "The program that runs on each node: the name of an included one, or the command of your own."
-    ).otherwise("`\(usual)`").page("your-own-programs.md")
+    ).otherwise("`\(usual)`").page("how-to/your-own-programs.md")
     return others.reduce(key) { $1.listed(in: $0, someNodes) }
   }
 
@@ -203,7 +203,7 @@ extension LinkChange {
     Key(
       "latency_matrix", DataFile.schema("A CSV file."),
       "The one-way latencies between all nodes in milliseconds, in the place of `latency`: `{file: latencies.csv}`."
-    ).page("mesh.md#files")
+    ).page("reference/mesh.md#files")
     Key(
       "links",
       [
@@ -223,11 +223,11 @@ extension DiskChange {
     Key(
       "budget", ["enum": .words(DiskBudget.allCases.map(\.rawValue)), "default": "recoverable"],
       "With `recoverable`, disk faults destroy no more than a correct program can recover from. With `unlimited`, there is no such limit."
-    ).otherwise("`recoverable`").page("world.md#the-budget")
+    ).otherwise("`recoverable`").page("reference/world.md#the-budget")
     Key(
       "filesystem", ["enum": .words(FileSystemRules.allCases.map(\.rawValue)), "default": "ext4"],
       "For real programs: the rules for what a loss of power can leave of their files. They are those of `ext4`, of `xfs`, or the weakest that `posix` allows."
-    ).otherwise("`ext4`").page("crashes.md#the-rules")
+    ).otherwise("`ext4`").page("how-to/crashes.md#the-rules")
     Key(
       "hosts", ScenarioSchema.some(keys),
       "Exceptions for the disks of some hosts: `- {nodes: [n2], sync: 20ms}`.")

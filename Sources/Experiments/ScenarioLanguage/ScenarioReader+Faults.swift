@@ -167,7 +167,8 @@ extension ScenarioReader {
     let limit = min(.seconds(30), context.span.duration - terms.between.upperBound)
     for element in try actions.list("a list of actions") { branches.append(try branch(element, limit, context)) }
     guard !branches.isEmpty else { throw actions.error("found an empty list; expected at least one action") }
-    let (from, to) = (terms.between.lowerBound, terms.between.upperBound)
+    let from = terms.between.lowerBound
+    let to = terms.between.upperBound
     let end = branches.reduce(to) { max($0, to + $1.duration) }
     guard end <= context.span.duration else {
       throw try fields.required("between").error(

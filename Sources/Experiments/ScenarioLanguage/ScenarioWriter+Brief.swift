@@ -8,15 +8,15 @@ extension ScenarioWriter {
   ///
   /// - Parameters:
   ///   - comments: comment lines for the beginning of the file, without `#`.
-  ///   - folder: where the file will be, if its paths are to be relative to that folder.
-  package static func brief(_ scenario: Scenario, comments: [String] = [], in folder: String? = nil) -> String {
+  ///   - directory: where the file will be, if its paths are to be relative to that directory.
+  package static func brief(_ scenario: Scenario, comments: [String] = [], in directory: String? = nil) -> String {
     let head = comments.map(commentLine).joined()
     var portable = scenario
-    if let folder, let settings = scenario.cluster.program.processes {
-      portable.cluster.program.settings = settings.portable(in: folder)
+    if let directory, let settings = scenario.cluster.program.processes {
+      portable.cluster.program.settings = settings.portable(in: directory)
     }
     var full = yaml(portable, isBrief: true)
-    if let folder { full = withPortablePaths(full, in: folder) }
+    if let directory { full = withPortablePaths(full, in: directory) }
     // The defaults are those of a minimal scenario with the same duration, program and number of nodes.
     guard let plain = try? ScenarioReader.read(text: bare(scenario), file: "") else { return head + full }
     let defaults = Set(Leaf.all(of: yaml(plain, isBrief: true)).map(\.path) + ["disks:\n  filesystem: ext4"])
@@ -25,7 +25,7 @@ extension ScenarioWriter {
     }
     let text = head + Leaf.text(kept)
     // Some defaults depend on other values, so leaving out a line may have changed the scenario.
-    let file = folder.map { $0 + "/scenario.yaml" } ?? ""
+    let file = directory.map { $0 + "/scenario.yaml" } ?? ""
     guard let again = try? ScenarioReader.read(text: text, file: file), again == scenario else {
       return head + full
     }

@@ -132,7 +132,8 @@ private struct Lines {
   mutating func faults(_ faults: [PlannedFault]) {
     guard !faults.isEmpty else { return add("faults", "[]") }
     open("faults")
-    let (context, once) = (FaultContext(hosts: hosts), FaultTerms.once(hosts))
+    let context = FaultContext(hosts: hosts)
+    let once = FaultTerms.once(hosts)
     for (position, fault) in faults.enumerated() {
       var terms = FaultTerms(id: fault.id, name: fault.name, choiceKey: fault.choiceKey, place: fault.place)
       switch fault.schedule {

@@ -8,7 +8,8 @@ extension Format<Scenario.Schedule> {
   ///
   /// - Parameter duration: the duration of the run, which limits the durations in the settings.
   static func schedule(_ duration: Nanoseconds) -> Format {
-    let (pct, delays) = (Priorities.keys(duration), Delays.keys(duration))
+    let pct = Priorities.keys(duration)
+    let delays = Delays.keys(duration)
     let kinds = ["pct", "delays"]
     return Format(
       read: { field throws(ScenarioError) in

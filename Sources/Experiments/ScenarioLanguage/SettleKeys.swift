@@ -4,7 +4,7 @@ import FaultlineScenarios
 
 extension SettlePlan {
   static let keys = Section(
-    "For real programs: how long the run waits for them after the faults. See [verdicts.md](verdicts.md).",
+    "For real programs: how long the run waits for them after the faults. See [verdicts.md](../reference/verdicts.md).",
     SettlePlan()
   ) {
     Key("within", \.limit, .positiveDuration, "The virtual time that the system has to come back.")

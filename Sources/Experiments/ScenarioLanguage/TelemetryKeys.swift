@@ -10,13 +10,13 @@ extension TelemetrySettings {
   static let keys = Section("How spans and metrics are recorded. It does not change the run.", TelemetrySettings())
   {
     Key("sampler", \.sampler, .sampler, "Which spans are recorded.")
-      .otherwise("all spans, except in a mesh with many requests").page("telemetry.md#sampling")
+      .otherwise("all spans, except in a mesh with many requests").page("reference/telemetry.md#sampling")
     Key("tail", \.tail, TailSampler.keys.format, TailSampler.keys.explanation).listing(TailSampler.keys).otherwise(
       "all traces")
     Key(
       "propagation", \.propagation, .propagation,
       "The formats of trace headers, for all hosts or for each: `{n1: b3, n2: none, others: tracecontext}`."
-    ).page("telemetry.md#propagation")
+    ).page("reference/telemetry.md#propagation")
     Key("header_loss", \.headerLoss, .percentage, "The share of spans whose headers do not reach a receiver.")
     Key(
       "trace_state", \.traceState, .traceState,

@@ -63,7 +63,7 @@ extension Scenario.WorkloadPlan {
       Key(
         "type", ["enum": .words(types)],
         "What the clients do, such as `register`, `counter` or `broadcast`. A program can run each workload whose operations its client has."
-      ).otherwise("`register` for `raft-kv`").page("workloads.md")
+      ).otherwise("`register` for `raft-kv`").page("reference/workloads.md")
       Key(
         "clients", \.clients, .integer(1...1_000),
         "The number of clients, up to 1,000. They are named `c1`, `c2` and so on, and each has its own host.")
@@ -83,7 +83,7 @@ extension Scenario.WorkloadPlan {
       Key(
         "reads", \.reads, .reads,
         "How servers of `raft-kv` answer a read: one kind of read, or a map with the shares of several kinds."
-      ).page("scenarios.md#operations")
+      ).page("reference/scenarios.md#operations")
       Key("value_size", \.valueSize, .size(8...65_536), "The size of each value that is written to `raft-kv`.")
       Key(
         "timeout", \.timeout, .positiveDuration,
@@ -95,7 +95,7 @@ extension Scenario.WorkloadPlan {
       Key(
         "retry", \.calls, { CallPolicy.keys(within: $0?.timeout ?? .seconds(1)).format },
         "How clients of `raft-kv` retry operations."
-      ).page("calls.md#a-call").listing(CallPolicy.keys(within: .seconds(1)))
+      ).page("reference/calls.md#a-call").listing(CallPolicy.keys(within: .seconds(1)))
       Key(
         "start", \.start, .moment,
         "The time at which clients start to send operations, counted from the start of the run.")
@@ -109,7 +109,7 @@ extension Scenario.WorkloadPlan {
       ).written { $0.finalReads != nil || ![.never, .afterSettling].contains($0.usualFinalReads) }.otherwise(
         "depends on the workload"
       )
-      .page("workloads.md#final-reads")
+      .page("reference/workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
         "The numbers of the operations that clients send, in ascending order. All others are left out."
@@ -136,7 +136,8 @@ extension Scenario.WorkloadPlan {
     }
     if fields.optional("timeout") == nil, operations.base is TestRuns { timeout = .seconds(600) }
     if fields.optional("retry") == nil { calls = CallPolicy.keys(within: timeout).standard }
-    let (first, last) = (fields.optional("start"), fields.optional("stop"))
+    let first = fields.optional("start")
+    let last = fields.optional("stop")
     if let last, stop > .zero + duration {
       throw last.mismatch(expected: "a moment within the duration of \(Units.text(duration))")
     }

@@ -35,14 +35,15 @@ package struct CrashTrials: Sendable {
     var seen: [[NodeID]: Set<UInt64>] = [:]
     var chosen: [(point: CrashPoint, survival: Survival?)] = []
     for point in points.reversed() {
-      // A loss of power also empties the temporary folders, so it is tried at least once.
+      // A loss of power also empties the temporary directories, so it is tried at least once.
       let isLast = seen[point.place.nodes] == nil
       let new = point.states.prefix(2 + parts).filter {
         seen[point.place.nodes, default: []].insert($0.identity).inserted || isLast && $0.survival == .nothing
       }
       chosen += new.reversed().map { (point, $0.survival) }
     }
-    let (hosts, id) = (run.scenario.hosts, (run.scenario.faults.map(\.id).max() ?? 0) + 1)
+    let hosts = run.scenario.hosts
+    let id = (run.scenario.faults.map(\.id).max() ?? 0) + 1
     trials = chosen.reversed().map { point, survival in
       let nodes = Selector.hosts(point.place.nodes)
       let action = survival.map { FaultAction.power(nodes, keeping: $0) } ?? .crash(nodes)

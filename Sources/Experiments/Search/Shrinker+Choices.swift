@@ -83,8 +83,10 @@ extension RunResult {
     }
     return scenario.changed {
       $0.choices = choices.all
-      ($0.network.base.loss, $0.network.base.drop) = (.zero, .zero)
-      ($0.network.base.reordering, $0.network.base.duplication) = (.zero, .zero)
+      $0.network.base.loss = .zero
+      $0.network.base.drop = .zero
+      $0.network.base.reordering = .zero
+      $0.network.base.duplication = .zero
       if $0.network.base.setup == .constant(.zero) { $0.network.base = $0.network.base.openingAtOnce }
       $0.network.base.setupFailure = .zero
       guard isPlain else { return }

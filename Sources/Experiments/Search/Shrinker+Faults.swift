@@ -47,7 +47,8 @@ extension Shrinker {
         continue
       }
       _ = minimise(nemesis.branches, "branches") { scenario, branches in
-        var (scenario, nemesis) = (scenario, nemesis)
+        var scenario = scenario
+        var nemesis = nemesis
         guard !branches.isEmpty else { return scenario }
         nemesis.branches = branches
         scenario.faults[place].schedule = .repeating(nemesis)
@@ -98,7 +99,8 @@ extension RunResult {
 
   /// Each occurrence of a fault in the run as a separate fault, ordered by time.
   fileprivate var injections: [PlannedFault] {
-    let (end, delay) = (recording.readyAt + scenario.duration, recording.readyAt - Instant.zero)
+    let end = recording.readyAt + scenario.duration
+    let delay = recording.readyAt - Instant.zero
     let injections = recording.faults.flatMap { fault in
       fault.occurrences.compactMap { occurrence -> PlannedFault? in
         guard let action = occurrence.action else { return nil }

@@ -89,7 +89,8 @@ extension Shrinker {
 
   /// Replaces settings that the seed chose for the whole run by their values, so that other seeds use the same ones.
   mutating func settleDraws() {
-    let (seed, drifts) = (best.scenario.seed, best.recording.clockDrifts)
+    let seed = best.scenario.seed
+    let drifts = best.recording.clockDrifts
     takeEach(
       [
         { scenario in

@@ -184,7 +184,10 @@ package struct Shrinker {
   /// The first of fifty seeds with which the best scenario does not fail in the same way; nil if it fails with all of
   /// them.
   private mutating func counterexample() -> UInt64? {
-    let (scenario, target, budget, isInterrupted) = (best.scenario, target, budget, isInterrupted)
+    let scenario = best.scenario
+    let target = target
+    let budget = budget
+    let isInterrupted = isInterrupted
     let seeds = (1...50).map { UInt64($0) }
     for first in stride(from: 0, to: seeds.count, by: jobs) where goesOn {
       let batch = Array(seeds[first..<min(first + jobs, seeds.count)])
@@ -226,7 +229,10 @@ package struct Shrinker {
       let key = scenario.fingerprint(seed: scenario.seed)
       if !refuted.contains(key) { fresh.append((place, scenario, key)) }
     }
-    let (target, budget, witnesses, isInterrupted) = (target, budget, witnesses, isInterrupted)
+    let target = target
+    let budget = budget
+    let witnesses = witnesses
+    let isInterrupted = isInterrupted
     let found = concurrently(fresh.map(\.scenario)) { scenario -> RunResult? in
       func fails(_ seed: UInt64) -> RunResult? {
         let run = Run(scenario, seed: seed, telemetry: .off, budget: budget)
@@ -273,7 +279,8 @@ package struct Shrinker {
     var items = items
     var chunk = max(1, items.count / 2)
     while goesOn {
-      var (start, removed) = (0, false)
+      var start = 0
+      var removed = false
       while start < items.count, goesOn {
         let starts = stride(from: start, to: min(items.count, start + chunk * Self.window), by: chunk)
         let rests = starts.map { Array(items[..<$0] + items[min($0 + chunk, items.count)...]) }.filter {

@@ -27,7 +27,7 @@ struct AlertsCommand: AsyncParsableCommand {
   @Argument(help: "A Prometheus rule file.", completion: .file(extensions: ["yaml", "yml"]))
   var rules: String
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(
@@ -42,7 +42,7 @@ struct AlertsCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Store the first run of each scenario below this folder, with alerts on its page.", valueName: "dir"))
+      "Store the first run of each scenario below this directory, with alerts on its page.", valueName: "dir"))
   var out: String?
 
   @OptionGroup var settings: Settings
@@ -67,7 +67,8 @@ struct AlertsCommand: AsyncParsableCommand {
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     for file in files { _ = try interval(of: file) }
     let runs = PlannedRun.all(files, seed: nil, seeds: seeds)
-    let (store, runsPerFile) = (out.map(RunStore.init), runs.count / files.count)
+    let store = out.map(RunStore.init)
+    let runsPerFile = runs.count / files.count
     try store?.prepare()
     let display = ProgressDisplay(isOn: !quiet, runs: UInt64(runs.count))
     defer { display.clear() }
@@ -121,11 +122,11 @@ struct AlertsCommand: AsyncParsableCommand {
       let summary = result.summary(
         version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
       let alerts = RunStore.File(FiringAlert.file, JSONText.document(evaluation.firings.map(\.alert), .indented))
-      let folder = try store.keep(result, summary, draws: result.events <= Run.mostDrawnEvents, adding: [alerts]) {
+      let directory = try store.keep(result, summary, draws: result.events <= Run.mostDrawnEvents, adding: [alerts]) {
         !Interruption.isRequested
       }
       display.clear()
-      if !quiet { Terminal.tell("\(DrawnRun.attachment(in: folder))\n") }
+      if !quiet { Terminal.tell("\(DrawnRun.attachment(in: directory))\n") }
     }
     defer { display.finishRun() }
     return try RehearsedRun(result.recording, until: result.end, evaluation, engine.rules, every: interval) {

@@ -20,7 +20,7 @@ struct BranchCommand: ParsableCommand {
       input · 130 interrupted.
       """)
 
-  @Argument(help: "The folder of a run, or a scenario file.", completion: .directory)
+  @Argument(help: "The directory of a run, or a scenario file.", completion: .directory)
   var path: String
 
   @Option(
@@ -72,7 +72,8 @@ struct BranchCommand: ParsableCommand {
     FreedMemory.keepForNextRun()
     let own = try run.perform(progress: { _ in !Interruption.isRequested })
     try refuseMoments(after: own.end)
-    let (summary, futures) = (own.summary(), seeds.count)
+    let summary = own.summary()
+    let futures = seeds.count
     if format == .text {
       let heading = BranchText.heading(futures: futures, isFailure: own.fingerprint != nil)
       try Terminal.print("\(summary.headline)\n\n\(heading)")

@@ -85,7 +85,8 @@ struct CheckCommand: ParsableCommand {
 
   func run() throws {
     if let report { try OutputFile.prepare(report) }
-    var (codes, results) = (Set<ExitCode>(), [(path: String, result: HistoryCheck.Result)]())
+    var codes = Set<ExitCode>()
+    var results = [(path: String, result: HistoryCheck.Result)]()
     for path in histories {
       do {
         for result in try check(path) {
@@ -107,7 +108,8 @@ struct CheckCommand: ParsableCommand {
   }
 
   private func check(_ path: String) throws -> [HistoryCheck.Result] {
-    let (name, line) = (path == "-" ? "<stdin>" : path, StatusLine(isOn: !quiet))
+    let name = path == "-" ? "<stdin>" : path
+    let line = StatusLine(isOn: !quiet)
     defer { line.clear() }
     let file = try HistoryFile(path)
     defer { withExtendedLifetime(file) {} }

@@ -20,7 +20,7 @@ struct CoverageCommand: AsyncParsableCommand {
       that of the worst run, as with 'faultline run'.
       """)
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
@@ -75,7 +75,8 @@ struct CoverageCommand: AsyncParsableCommand {
   ) async throws -> (Coverage, Verdict, firstFailure: UInt64?) {
     let seeds = seeds.seeds
     var coverage = Coverage(scenario: file.scenario.name, seeds: seeds)
-    var (worst, first) = (Verdict.pass, UInt64?.none)
+    var worst = Verdict.pass
+    var first = UInt64?.none
     try await inOrder(count: seeds.count, jobs: jobs.count) { place -> ([UInt64], [MarkCount], Verdict)? in
       let run = Run(file.scenario, seed: seeds.lowerBound + UInt64(place), telemetry: .off, coverage: true)
       guard let result = try? run.perform(progress: display.follow(file.scenario)) else { return nil }

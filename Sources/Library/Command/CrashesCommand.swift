@@ -20,7 +20,7 @@ struct CrashesCommand: AsyncParsableCommand {
     discussion: """
       Runs the scenario once to list its crash points, and then once for each state of the files that a crash or a \
       loss of power can leave there. Prints the failures by cause, each with its shortest scenario. The same command \
-      goes on after Ctrl-C, and sums up all parts whose files are in the folder. Exit codes: 0 all trials passed · \
+      goes on after Ctrl-C, and sums up all parts whose files are in the directory. Exit codes: 0 all trials passed · \
       1 a violation · 2 inconclusive · 65 bad input · 130 interrupted.
       """)
 
@@ -57,7 +57,7 @@ struct CrashesCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Run only this part of the trials, such as 3/16.", valueName: "i/n"))
   var shard: ShardName?
 
-  @Option(help: ArgumentHelp("The default is results/crashes/<name>.", valueName: "folder"))
+  @Option(help: ArgumentHelp("The default is results/crashes/<name>.", valueName: "dir"))
   var out: String?
 
   @Option(help: ArgumentHelp("Maximum real time for making each scenario shorter.", valueName: "time"))
@@ -68,7 +68,7 @@ struct CrashesCommand: AsyncParsableCommand {
   @Flag(help: "Only count the points and the states.")
   var count = false
 
-  @Flag(help: "Repeat the trials that have a result in the folder.")
+  @Flag(help: "Repeat the trials that have a result in the directory.")
   var again = false
 
   func validate() throws {
@@ -79,8 +79,8 @@ struct CrashesCommand: AsyncParsableCommand {
     let shard = try shard?.shard() ?? .whole
     let plain = try Run(at: path, seed: seed, settings: settings.texts)
     let isMeant = try selection(in: plain.scenario)
-    let folder = out ?? "results/crashes/\(plain.scenario.name)"
-    let system = try SystemUnderTest([plain.scenario], at: path, outputs: [folder])
+    let directory = out ?? "results/crashes/\(plain.scenario.name)"
+    let system = try SystemUnderTest([plain.scenario], at: path, outputs: [directory])
     FileAccessLog.enable(scope: plain.scenario.name)
     Interruption.listen()
     var telemetry = TelemetryPlan.off
@@ -107,14 +107,14 @@ struct CrashesCommand: AsyncParsableCommand {
     }
     if count { return }
     let identity = TrialLog.identity(of: first, at: path, options: Units.text(down.time))
-    let log = try TrialLog(in: folder, shard, identity: identity, of: system, isFresh: again)
+    let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: again)
     let own = all.trials.enumerated().filter { $0.offset % shard.count == shard.number - 1 }.map(\.element)
     let open = own.filter { log.rows[$0.name] == nil }
     if open.count < own.count {
-      Terminal.tell("\(own.count - open.count) trials have a result in \(folder); --again repeats them.\n")
+      Terminal.tell("\(own.count - open.count) trials have a result in \(directory); --again repeats them.\n")
     }
     try await perform(open, log)
-    try report(all.trials, log, in: folder)
+    try report(all.trials, log, in: directory)
   }
 
   private func selection(in scenario: Scenario) throws -> (CrashPoint) -> Bool {
@@ -160,7 +160,7 @@ struct CrashesCommand: AsyncParsableCommand {
     }
   }
 
-  private func report(_ trials: [CrashTrials.Trial], _ log: TrialLog, in folder: String) throws {
+  private func report(_ trials: [CrashTrials.Trial], _ log: TrialLog, in directory: String) throws {
     let done = trials.compactMap { trial in log.rows[trial.name].map { (trial: trial, row: $0) } }
     let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let rest = done.count < trials.count ? "; the other parts have \(trials.count - done.count) more" : ""
@@ -183,8 +183,8 @@ struct CrashesCommand: AsyncParsableCommand {
       let same = groups[row.cause]?.count ?? 0
       if row.cause != nil { number += 1 }
       let (scenario, sentence) = row.cause == nil ? (trial.scenario, row.sentence) : try shortest(trial, row)
-      let file = "\(folder)/\(row.cause == nil ? "inconclusive" : "cause-\(number)").yaml"
-      let text = ScenarioWriter.brief(scenario, comments: [sentence.replacing("\u{A0}", with: " ")], in: folder)
+      let file = "\(directory)/\(row.cause == nil ? "inconclusive" : "cause-\(number)").yaml"
+      let text = ScenarioWriter.brief(scenario, comments: [sentence.replacing("\u{A0}", with: " ")], in: directory)
       try OutputFile.write(text.utf8, to: file, what: "scenario")
       try Terminal.print(
         "\n\(HumanFormat.count(UInt64(same), "trial")), such as at \(HumanFormat.moment(trial.at.nanoseconds)): \(trial.name)\n"

@@ -58,7 +58,7 @@ struct DoctorCommand: ParsableCommand {
     }
     // Hosts do not have the PATH of the user.
     let hasPython = ["/usr/bin/python3", "/usr/local/bin/python3"].contains(where: CommandWords.isProgram)
-    let cache = ImageCache.folder
+    let cache = ImageCache.directory
     let existing =
       sequence(first: cache) { ($0 as NSString).deletingLastPathComponent }.first(where: CommandWords.exists) ?? "/"
     let free = (try? FileManager.default.attributesOfFileSystem(forPath: existing))?[.systemFreeSize] as? NSNumber
@@ -68,7 +68,7 @@ struct DoctorCommand: ParsableCommand {
     return ["skopeo", "umoci"].map { check($0, "images", isThere: CommandWords.resolve([$0], in: "/dev") != nil) }
       + [
         check("python3", "ready clients", isThere: hasPython),
-        ("the cache \(cache)", "images", problem, "Set FAULTLINE_CACHE to another folder."),
+        ("the cache \(cache)", "images", problem, "Set FAULTLINE_CACHE to another directory."),
       ]
   }
 

@@ -19,7 +19,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
       With --csv, runs.csv has a line for each seed with all of its measures. faults.csv, effects.csv, expectations.csv \
       and marks.csv are lists. For the same seeds, these files are identical byte for byte. costs.csv contains what \
-      depends on the machine. The folder of a single run gives metrics.csv, with a line for each sample of its time series.
+      depends on the machine. The directory of a single run gives metrics.csv, with a line for each sample of its time series.
       """)
 
   enum Compression: String, ExpressibleByArgument, CaseIterable { case gzip, none }
@@ -27,10 +27,10 @@ package struct ExportCommand: ParsableCommand, Sendable {
   enum Encoding: String, ExpressibleByArgument, CaseIterable { case json, protobuf }
 
   @Argument(
-    help: "The folders of runs for --otlp, or the folder of a sweep or a run for --csv.", completion: .directory)
-  var folders: [String]
+    help: "The directories of runs for --otlp, or the directory of a sweep or a run for --csv.", completion: .directory)
+  var directories: [String]
 
-  @Option(help: ArgumentHelp("Write the CSV files to this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Write the CSV files to this directory.", valueName: "dir"))
   var csv: String?
 
   @Option(help: ArgumentHelp("Send to this OTLP receiver, such as http://127.0.0.1:4318.", valueName: "url"))
@@ -68,7 +68,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   package func validate() throws {
     guard (csv == nil) != (otlp == nil) else { throw ValidationError("give either --otlp or --csv") }
-    guard csv == nil || folders.count == 1 else { throw ValidationError("--csv is for one sweep or one run") }
+    guard csv == nil || directories.count == 1 else { throw ValidationError("--csv is for one sweep or one run") }
     guard batch >= TelemetrySource.itemsPerLine else {
       throw ValidationError("--batch is at least \(TelemetrySource.itemsPerLine)")
     }
@@ -86,8 +86,8 @@ package struct ExportCommand: ParsableCommand, Sendable {
   /// - Parameter transport: takes the place of curl.
   package func run(over transport: OTLPExporter.Transport?) throws {
     if let csv {
-      let isRun = (try? RunFolder.file("summary.json", of: folders[0])) != nil
-      try isRun ? write(run: folders[0], to: csv) : write(sweep: folders[0], to: csv)
+      let isRun = (try? RunDirectory.file("summary.json", of: directories[0])) != nil
+      try isRun ? write(run: directories[0], to: csv) : write(sweep: directories[0], to: csv)
     }
     if let otlp { try send(to: otlp, over: transport) }
   }
@@ -103,10 +103,10 @@ package struct ExportCommand: ParsableCommand, Sendable {
     exporter.usesProtobuf = encoding == .protobuf
     // All files are read first, so that nothing is sent if one is damaged.
     let signals = only.map { [$0] } ?? OTLPFile.Signal.allCases
-    let files = try signals.flatMap { signal in try folders.map { try OTLPFile(signal, of: $0) } }
+    let files = try signals.flatMap { signal in try directories.map { try OTLPFile(signal, of: $0) } }
     guard let end = files.map(\.end).max(), end > 0 else {
       throw CommandError(
-        .badInput, "\(folders[0]): the run recorded no \(signals.map(\.rawValue).joined(separator: " and no "))")
+        .badInput, "\(directories[0]): the run recorded no \(signals.map(\.rawValue).joined(separator: " and no "))")
     }
     let shift =
       shiftToNow ? (Int64(Date().timeIntervalSince1970) - (end + 999_999_999) / 1_000_000_000) * 1_000_000_000 : 0
@@ -129,8 +129,8 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   /// Selects the first run on a dashboard, with a window of rates that has several samples. Empty if its files do not say.
   private var variables: String {
-    guard let summary = try? RunSummary(json: RunFolder.file("summary.json", of: folders[0]).bytes),
-      let scenario = try? RunFolder(path: folders[0]).scenario
+    guard let summary = try? RunSummary(json: RunDirectory.file("summary.json", of: directories[0]).bytes),
+      let scenario = try? RunDirectory(path: directories[0]).scenario
     else { return "" }
     let interval = scenario.telemetry.interval ?? scenario.usualSamplingInterval
     let window = max(1, Int((3 * interval.seconds).rounded(.up)))
@@ -140,8 +140,11 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   /// Sends the files of one signal, and returns whether all of it was accepted.
   private func send(_ files: [OTLPFile], _ exporter: OTLPExporter, shift: Int64) throws -> Bool {
-    let (signal, total, line) = (files[0].signal, files.reduce(0) { $0 + $1.items }, StatusLine(isOn: !quiet))
-    var (accepted, warnings) = (0, Set([""]))
+    let signal = files[0].signal
+    let total = files.reduce(0) { $0 + $1.items }
+    let line = StatusLine(isOn: !quiet)
+    var accepted = 0
+    var warnings = Set([""])
     var status: String {
       "The receiver accepted \(HumanFormat.count(UInt64(accepted))) of \(HumanFormat.count(UInt64(total), signal.item))."
     }
@@ -166,15 +169,15 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   // MARK: CSV
 
-  private func write(run folder: String, to csv: String) throws {
-    let metrics = try RunFolder.file(OpenMetricsText.name, of: folder)
+  private func write(run directory: String, to csv: String) throws {
+    let metrics = try RunDirectory.file(OpenMetricsText.name, of: directory)
     let table = try SeriesCSV.file(metrics.bytes, path: metrics.path)
     try OutputFile.prepare("\(csv)/\(SeriesCSV.name)")
     try OutputFile.write(table, to: "\(csv)/\(SeriesCSV.name)")
   }
 
-  private func write(sweep folder: String, to csv: String) throws {
-    let results = try ResultSet.open(folder)
+  private func write(sweep directory: String, to csv: String) throws {
+    let results = try ResultSet.open(directory)
     var handles: [String: FileHandle] = [:]
     func partial(_ name: String) -> String { "\(csv)/.\(name).partial" }
     // The files get their names only after all of them are complete.
@@ -182,7 +185,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
     do {
       try ConfinedPath(csv).createDirectory()
     } catch {
-      throw CommandError(.inputOutput, "\(csv): cannot make the folder: \(error)")
+      throw CommandError(.inputOutput, "\(csv): cannot make the directory: \(error)")
     }
     try results.export { name, bytes throws(ResultError) in
       do {

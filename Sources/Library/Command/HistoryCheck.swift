@@ -150,7 +150,8 @@ struct HistoryCheck {
       return Result(workload.name, .held, "no invariant was broken: \(words)", operations: count)
     case .inconclusive(let doubt): return Result(workload.name, .inconclusive, doubt, operations: count)
     case .violated(let anomaly):
-      let (line, proof) = (history.origins[anomaly.call.place].endLine, anomaly.proof(in: history))
+      let line = history.origins[anomaly.call.place].endLine
+      let proof = anomaly.proof(in: history)
       let lines =
         ["\(anomaly.invariant) was broken in line \(line): \(anomaly.detail)"]
         + proof.operations.map { "  \($0.text)" }
@@ -161,7 +162,8 @@ struct HistoryCheck {
   }
 
   private static func result(of guarantee: SessionGuarantee, _ history: History) -> Result {
-    let (name, count) = (guarantee.rawValue, history.operations.count)
+    let name = guarantee.rawValue
+    let count = history.operations.count
     return switch guarantee.check(history) {
     case .held:
       Result(name, .held, "\(HumanFormat.count(UInt64(count), "operation")), \(name) held", operations: count)

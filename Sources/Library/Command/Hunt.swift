@@ -3,7 +3,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineSearch
 
-/// What the runs of a hunt have shown so far, in all parts and invocations whose files are in its folder.
+/// What the runs of a hunt have shown so far, in all parts and invocations whose files are in its directory.
 final class Hunt {
   struct Outcome: Sendable {
     let trial: Trial
@@ -53,10 +53,14 @@ final class Hunt {
   private var outdated: [(number: Int, trial: Trial, hasFailed: Bool)]
   private var nextNumber: Int
   /// How many runs of this part have begun, and how many of them the corpus has.
-  private var (begun, learned) = (0, 0)
+  private var begun = 0
+  private var learned = 0
 
   init(_ corpus: Corpus, calm: RunResult, log: TrialLog, shard: Shard) {
-    (self.corpus, self.calm, self.log, self.shard) = (corpus, calm, log, shard)
+    self.corpus = corpus
+    self.calm = calm
+    self.log = log
+    self.shard = shard
     nextNumber = log.lastNumber == 0 ? shard.number : log.lastNumber + shard.count
     begun = log.own.count
     let ordered = log.outdated.filter { $0.failed == nil }.reversed() + log.outdated.filter { $0.failed != nil }

@@ -20,7 +20,7 @@ struct HuntCommand: AsyncParsableCommand {
       Runs the cluster and the workload again and again, each time with other faults. A run that shows \
       something new is kept, and continued differently from that moment. Each way to fail is repeated, \
       shrunk, and left as a scenario with its page. The same command goes on where the last one ended, and sums up all \
-      parts whose files are in the folder. Exit codes: 0 nothing was found · 1 a finding · 2 inconclusive · 3 a failure \
+      parts whose files are in the directory. Exit codes: 0 nothing was found · 1 a finding · 2 inconclusive · 3 a failure \
       did not repeat · 65 bad input · 130 interrupted.
       """)
 
@@ -34,7 +34,7 @@ struct HuntCommand: AsyncParsableCommand {
       valueName: "time"))
   var time: VirtualTime?
 
-  @Option(help: "The number of further runs. With 0, the command only sums up the folder.")
+  @Option(help: "The number of further runs. With 0, the command only sums up the directory.")
   var runs: Int?
 
   @Flag(help: "End the search at its first failure.")
@@ -48,7 +48,7 @@ struct HuntCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Run only this part of the runs, such as 3/16.", valueName: "i/n"))
   var shard: ShardName?
 
-  @Option(help: ArgumentHelp("The default is results/hunts/<name>.", valueName: "folder"))
+  @Option(help: ArgumentHelp("The default is results/hunts/<name>.", valueName: "dir"))
   var out: String?
 
   @Option(help: ArgumentHelp("Maximum real time for shrinking each finding.", valueName: "time"))
@@ -69,7 +69,7 @@ struct HuntCommand: AsyncParsableCommand {
   @Flag(help: "Let no run learn from the others.")
   var independent = false
 
-  @Flag(help: "Drop the results in the folder, and begin with the first run.")
+  @Flag(help: "Drop the results in the directory, and begin with the first run.")
   var again = false
 
   func validate() throws {
@@ -83,9 +83,9 @@ struct HuntCommand: AsyncParsableCommand {
     let given = try Run(at: path, seed: seed, settings: settings.texts)
     var corpus = Corpus(try points(of: given), seed: given.seed, isGuided: !independent)
     if let junit { try OutputFile.prepare(junit) }
-    let folder = out ?? "results/hunts/\(given.scenario.name)"
+    let directory = out ?? "results/hunts/\(given.scenario.name)"
     let system = try SystemUnderTest(
-      corpus.points.map(\.calm), at: path, outputs: [folder, junit].compactMap(\.self))
+      corpus.points.map(\.calm), at: path, outputs: [directory, junit].compactMap(\.self))
     FileAccessLog.enable(scope: given.scenario.name)
     Interruption.listen()
     FreedMemory.keepForNextRun()
@@ -96,13 +96,13 @@ struct HuntCommand: AsyncParsableCommand {
     let isFutile = corpus.isFutile(after: calm)
     if isFutile { Terminal.tell("A process ends before the time of the faults, so there is no search.\n") }
     if let parts = engine.parts, !isFutile {
-      try searchWithSlurm(in: folder, parts: parts, identity: identity, system)
+      try searchWithSlurm(in: directory, parts: parts, identity: identity, system)
     }
-    let log = try TrialLog(in: folder, shard, identity: identity, of: system, isFresh: again)
+    let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: again)
     let hunt = Hunt(corpus, calm: calm, log: log, shard: shard)
     if !engine.isSlurm, !isFutile { try await search(hunt) }
     if noReport { throw Interruption.isRequested ? ExitCode.interrupted : .success }
-    let report = HuntReport(hunt, in: folder, jobs: jobs.count, shrinking: shrink.time)
+    let report = HuntReport(hunt, in: directory, jobs: jobs.count, shrinking: shrink.time)
     let verdict = try report.write(junit: junit)
     if Interruption.isRequested { throw ExitCode.interrupted }
     // A failure also stops reproducing if the program is fixed while it is shrunk.
@@ -185,11 +185,11 @@ struct HuntCommand: AsyncParsableCommand {
     throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "Without a fault, \(result.summary().headline)")
   }
 
-  /// Returns when all parts have ended, or were cancelled by Ctrl-C. Their results are then in the folder.
-  private func searchWithSlurm(in folder: String, parts: Int, identity: String, _ system: SystemUnderTest?) throws {
-    let slurm = Slurm(office: URL(fileURLWithPath: "\(folder)/slurm").path, options: engine.sbatch)
+  /// Returns when all parts have ended, or were cancelled by Ctrl-C. Their results are then in the directory.
+  private func searchWithSlurm(in directory: String, parts: Int, identity: String, _ system: SystemUnderTest?) throws {
+    let slurm = Slurm(office: URL(fileURLWithPath: "\(directory)/slurm").path, options: engine.sbatch)
     try OutputFile.prepare("\(slurm.office)/array.sh")
-    var words = [Invocation.executable.path, "hunt", path, "--out", folder, "--jobs", "1", "--no-report"]
+    var words = [Invocation.executable.path, "hunt", path, "--out", directory, "--jobs", "1", "--no-report"]
     words += settings.texts.flatMap { ["--set", $0] }
     if let seed { words += ["--seed", "\(seed)"] }
     if independent { words.append("--independent") }
@@ -197,11 +197,12 @@ struct HuntCommand: AsyncParsableCommand {
     let share = runs.map { " --runs $(((\($0) + \(parts) - SLURM_ARRAY_TASK_ID) / \(parts)))" } ?? ""
     let script = "#!/bin/sh\nexec \(Invocation.shell(words)) --shard $SLURM_ARRAY_TASK_ID/\(parts)\(share)\n"
     let count = { (part: Int) in
-      TrialLog.count(in: folder, part: part, of: parts, identity: identity, system: system)
+      TrialLog.count(in: directory, part: part, of: parts, identity: identity, system: system)
     }
     let before = (1...parts).map(count)
     let job = try slurm.submit("array", script, ["--array=1-\(parts)"])
-    let (start, line) = (ContinuousClock.now, StatusLine(isOn: true, logs: true))
+    let start = ContinuousClock.now
+    let line = StatusLine(isOn: true, logs: true)
     while slurm.isInQueue(job), !Interruption.isRequested {
       let runs = HumanFormat.count(UInt64((1...parts).map(count).reduce(0, +)), "run")
       line.show("\(HumanFormat.duration(start.elapsed.count)): \(runs) in job \(job)")
@@ -257,7 +258,8 @@ struct HuntCommand: AsyncParsableCommand {
     } catch is Ended {}
     guard runs != 0 else { return }
     line.clear()
-    let (wall, cpu) = (HumanFormat.duration(start.elapsed.count), HumanFormat.duration(ProcessorTime.used.count))
+    let wall = HumanFormat.duration(start.elapsed.count)
+    let cpu = HumanFormat.duration(ProcessorTime.used.count)
     Terminal.tell("The search took \(wall), and \(cpu) of CPU time. The same command goes on with further runs.\n")
   }
 }

@@ -28,13 +28,13 @@ struct HuntReport {
   private static let most = 8
 
   private let hunt: Hunt
-  private let folder: String
+  private let directory: String
   private let jobs: Int
   private let shrinking: Nanoseconds
   private let rows: [(number: Int, row: TrialLog.Row)]
 
-  init(_ hunt: Hunt, in folder: String, jobs: Int, shrinking: Nanoseconds) {
-    (self.hunt, self.folder, self.jobs, self.shrinking, rows) = (hunt, folder, jobs, shrinking, hunt.rows)
+  init(_ hunt: Hunt, in directory: String, jobs: Int, shrinking: Nanoseconds) {
+    (self.hunt, self.directory, self.jobs, self.shrinking, rows) = (hunt, directory, jobs, shrinking, hunt.rows)
   }
 
   /// Prints the report, writes the files of the findings, and returns the verdict of the hunt.
@@ -104,7 +104,8 @@ struct HuntReport {
 
   /// Writes the list of the functions that no run has called, and returns a sentence about it.
   private func functions() throws -> String {
-    var (counts, lines) = ([String](), "")
+    var counts = [String]()
+    var lines = ""
     let seen = Set(hunt.calmBehaviors + rows.flatMap { $0.row.lesson?.behaviors ?? [] })
     for file in hunt.calm.files.distinct {
       let missed = file.functions.filter { !seen.contains(ProgramFile.behavior(of: $0)) }
@@ -119,9 +120,9 @@ struct HuntReport {
       return hunt.calm.startedFiles == nil || !hunt.corpus.isGuided
         ? "" : "Functions were not counted: that needs machine code with symbols.\n"
     }
-    try OutputFile.write(lines.utf8, to: "\(folder)/unreached.txt")
+    try OutputFile.write(lines.utf8, to: "\(directory)/unreached.txt")
     return
-      "Functions that were called: \(counts.listed).\(lines.isEmpty ? "" : " \(folder)/unreached.txt has the others.")\n"
+      "Functions that were called: \(counts.listed).\(lines.isEmpty ? "" : " \(directory)/unreached.txt has the others.")\n"
   }
 
   /// Writes the scenario of a run with the most frequent reason to be inconclusive, and returns some lines about it.
@@ -207,7 +208,8 @@ struct HuntReport {
 
   /// nil if the run does not fail again.
   private func shrunk(_ scenario: Scenario, _ number: Int) -> Shrinker? {
-    let (start, line) = (ContinuousClock.now, StatusLine(isOn: true, logs: true))
+    let start = ContinuousClock.now
+    let line = StatusLine(isOn: true, logs: true)
     defer { line.clear() }
     var shrinker = Shrinker(
       scenario, seed: scenario.seed, jobs: jobs, goesOn: { [shrinking] in start.elapsed < shrinking },
@@ -222,17 +224,17 @@ struct HuntReport {
   }
 
   private func removeOldFindings() throws {
-    for name in try FileManager.default.contentsOfDirectory(atPath: folder)
+    for name in try FileManager.default.contentsOfDirectory(atPath: directory)
     where name.wholeMatch(of: /finding-\d+(\.yaml)?/) != nil {
-      try FileManager.default.removeItem(atPath: "\(folder)/\(name)")
+      try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
     }
   }
 
   /// Returns the command that runs the file.
   private func write(_ scenario: Scenario, as name: String, comment: String) throws -> String {
-    let text = ScenarioWriter.brief(scenario, comments: [comment.replacing("\u{A0}", with: " ")], in: folder)
-    try OutputFile.write(text.utf8, to: "\(folder)/\(name).yaml", what: "scenario")
-    return Invocation.command(["run", "\(folder)/\(name).yaml"])
+    let text = ScenarioWriter.brief(scenario, comments: [comment.replacing("\u{A0}", with: " ")], in: directory)
+    try OutputFile.write(text.utf8, to: "\(directory)/\(name).yaml", what: "scenario")
+    return Invocation.command(["run", "\(directory)/\(name).yaml"])
   }
 
   private func keep(_ finding: Finding, as name: String) throws -> JUnitXML.Case {
@@ -241,7 +243,7 @@ struct HuntReport {
     let sentence = "\(scenario.name) \(result.sentence)"
     let command = try write(scenario, as: name, comment: sentence)
     let summary = result.summary(version: Version.current, replay: command)
-    let files = try RunStore(root: "\(folder)/\(name)").keep(
+    let files = try RunStore(root: "\(directory)/\(name)").keep(
       result, summary, draws: result.events <= Run.mostDrawnEvents)
     let origin =
       finding.first == 0
@@ -249,7 +251,7 @@ struct HuntReport {
     var lines = Self.lines(about: scenario.faults) + [command, DrawnRun.attachment(in: files)]
     if !finding.isMinimal {
       lines.append(
-        "Its time for shrinking has run out. To go on: \(Invocation.command(["shrink", "\(folder)/\(name).yaml"]))")
+        "Its time for shrinking has run out. To go on: \(Invocation.command(["shrink", "\(directory)/\(name).yaml"]))")
     }
     try Terminal.print("\n✗ \(sentence) (\(origin)).\n" + lines.map { "  \($0)\n" }.joined())
     return JUnitXML.Case(summary, attachment: DrawnRun.attachment(in: files))

@@ -3,7 +3,8 @@
 func inOrder<Output: Sendable>(
   count: Int, jobs: Int, _ work: @Sendable @escaping (Int) -> Output, take: (Int, Output) throws -> Void
 ) async throws {
-  var (numbers, taken) = ((0..<count).makeIterator(), 0)
+  var numbers = (0..<count).makeIterator()
+  var taken = 0
   try await inOrder(jobs: jobs, next: { numbers.next() }, work) { output in
     try take(taken, output)
     taken += 1
@@ -17,7 +18,8 @@ func inOrder<Input: Sendable, Output: Sendable>(
   jobs: Int, next: () -> Input?, _ work: @Sendable @escaping (Input) -> Output, take: (Output) throws -> Void
 ) async throws {
   try await withThrowingTaskGroup(of: (Int, Output).self) { group in
-    var (started, taken) = (0, 0)
+    var started = 0
+    var taken = 0
     var waiting: [Int: Output] = [:]
     while true {
       while started - taken - waiting.count < jobs, let input = next() {

@@ -23,7 +23,7 @@ extension InitCommand {
       return """
         faultline: 1
         name: \(name)
-        compose: \(Spelling.quoted(relativePath(compose, from: folder)))
+        compose: \(Spelling.quoted(relativePath(compose, from: directory)))
         # Other images, by the name of a service or of its image:
         # images: {app: ./app.tar}
         \(Self.checks)
@@ -44,7 +44,7 @@ extension InitCommand {
         program: server
         server:
           # ${name} and ${number} stand for the node, and ${peers|%name:7000} for a list of all nodes.
-          # Each node has a disk of its own, and can read the folder of this file as /scenario.
+          # Each node has a disk of its own, and can read the directory of this file as /scenario.
           \(try programKeys().joined(separator: "\n    "))
           # The run begins when each node listens on a port.
           ready: {any_port_or: 20s}
@@ -61,16 +61,17 @@ extension InitCommand {
     }
     if let source = image.map({ CommandWords.exists($0) ? absolutePath($0, in: "") : imageSource($0, in: "") }) {
       do { _ = try ContainerImage.at(source) } catch { throw CommandError(.missingTool, "\(error)") }
-      let name = source.hasPrefix("/") ? "./" + relativePath(source, from: folder) : source
+      let name = source.hasPrefix("/") ? "./" + relativePath(source, from: directory) : source
       return ["image: \(Spelling.quoted(name))", "# environment: {NAME: value}"] + line(command)
     }
-    var (words, mounts) = (command, [String]())
+    var words = command
+    var mounts = [String]()
     for (index, word) in command.enumerated() where !word.isEmpty && (index > 0 || word.contains("/")) {
-      // A folder is probably that of the data, which has to be on the node's disk.
+      // A directory is probably that of the data, which has to be on the node's disk.
       guard case let path = absolutePath(word, in: ""), CommandWords.exists(path), !CommandWords.exists(path + "/.")
       else { continue }
-      words[index] = path.isWithin(folder) ? "/scenario/" + relativePath(path, from: folder) : path
-      if !path.isWithin(folder), MachineImage.canMount(at: path) { mounts.append(Spelling.quoted(path)) }
+      words[index] = path.isWithin(directory) ? "/scenario/" + relativePath(path, from: directory) : path
+      if !path.isWithin(directory), MachineImage.canMount(at: path) { mounts.append(Spelling.quoted(path)) }
     }
     return line(words) + (mounts.isEmpty ? [] : ["mounts: \(Spelling.list(mounts))"])
   }

@@ -43,7 +43,7 @@ struct InitCommand: ParsableCommand {
   var count: Int?
 
   var nodes: Int { count ?? (workload == nil ? 1 : 3) }
-  var folder: String { URL(fileURLWithPath: path).deletingLastPathComponent().path }
+  var directory: String { URL(fileURLWithPath: path).deletingLastPathComponent().path }
 
   @Argument(parsing: .postTerminator, help: "The program and its arguments, after --.")
   var command: [String] = []
@@ -79,7 +79,7 @@ struct InitCommand: ParsableCommand {
     let text = try workload.map(scenario) ?? serverScenario()
     // The reader has the last word on what is valid.
     _ = try ScenarioReader.read(text: text, file: path)
-    try OutputFile.write(text.utf8, to: path, makesFolder: true)
+    try OutputFile.write(text.utf8, to: path, makesDirectory: true)
     try Terminal.print("Wrote \(path). Run it with: \(Invocation.command(["run", path]))\n")
     guard workload == nil else { return }
     try Terminal.print(
@@ -96,7 +96,7 @@ struct InitCommand: ParsableCommand {
   }
 
   private func scenario(_ workload: String) -> String {
-    var words = command.map { Self.relative($0, to: folder) }
+    var words = command.map { Self.relative($0, to: directory) }
     // A program without a slash would be looked for in the PATH.
     if words[0] != command[0] || command[0].contains("/"), !words[0].contains("/") { words[0] = "./\(words[0])" }
     return """
@@ -105,7 +105,7 @@ struct InitCommand: ParsableCommand {
       duration: 30s
       cluster:
         nodes: \(nodes)
-        # Paths are relative to the folder of this file.
+        # Paths are relative to the directory of this file.
         program: {command: \(Spelling.list(words.map(Spelling.quoted)))}
       workload: {type: \(workload), clients: \(nodes), rate: 20/s, stop: 20s}
       faults:
@@ -142,9 +142,9 @@ struct InitCommand: ParsableCommand {
     }
   }
 
-  /// The path of an existing file as seen from a folder; any other word is unchanged.
-  private static func relative(_ word: String, to folder: String) -> String {
+  /// The path of an existing file as seen from a directory; any other word is unchanged.
+  private static func relative(_ word: String, to directory: String) -> String {
     guard !word.isEmpty, !word.hasPrefix("/"), FileManager.default.fileExists(atPath: word) else { return word }
-    return relativePath(word, from: folder)
+    return relativePath(word, from: directory)
   }
 }

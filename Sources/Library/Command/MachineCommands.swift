@@ -9,7 +9,7 @@ import Foundation
 
 /// One machine at one moment of a run of real programs.
 struct MachineMoment: ParsableArguments {
-  @Argument(help: "The folder of a run, or a scenario file.", completion: .directory)
+  @Argument(help: "The directory of a run, or a scenario file.", completion: .directory)
   var path: String
 
   @Option(help: ArgumentHelp("The node or client.", valueName: "name"))
@@ -126,18 +126,18 @@ struct DumpCommand: ParsableCommand {
     commandName: "dump",
     abstract: "Repeat a run up to a moment, and keep the stacks, cores and files of a machine.",
     discussion: """
-      Prints the stacks of all threads, and of each process that has crashed on the machine. The folder gets stacks.txt, a core file \
+      Prints the stacks of all threads, and of each process that has crashed on the machine. The directory gets stacks.txt, a core file \
       for each process, the disk at that moment, and the disk before and after the machine's last crash or loss of power.
       """)
 
   @OptionGroup var machine: MachineMoment
 
-  @Option(help: ArgumentHelp("The folder to write, which must not exist or be empty.", valueName: "dir"))
+  @Option(help: ArgumentHelp("The directory to write, which must not exist or be empty.", valueName: "dir"))
   var out: String
 
   func run() throws {
     guard (try? FileManager.default.contentsOfDirectory(atPath: out))?.isEmpty ?? true else {
-      throw CommandError(.badInput, "--out: \(out) has files already; remove them or choose another folder")
+      throw CommandError(.badInput, "--out: \(out) has files already; remove them or choose another directory")
     }
     try OutputFile.prepare("\(out)/stacks.txt")
     try machine.visit {
@@ -164,7 +164,7 @@ struct PacketsCommand: ParsableCommand {
       The file has each packet between two hosts at the time at which it was sent, also if it was lost. Wireshark and tshark read it.
       """)
 
-  @Argument(help: "The folder of a run, or a scenario file.", completion: .directory)
+  @Argument(help: "The directory of a run, or a scenario file.", completion: .directory)
   var path: String
 
   @Option(help: ArgumentHelp("The file to write.", valueName: "file"))

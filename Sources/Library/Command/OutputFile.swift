@@ -6,20 +6,20 @@ package enum OutputFile {
   /// Replaces a regular file atomically. Devices and pipes are written to directly.
   ///
   /// - Parameters:
-  ///   - makesFolder: whether its folder is created if it is missing.
+  ///   - makesDirectory: whether its directory is created if it is missing.
   ///   - what: what the file is, for the error message.
   /// - Throws: `CommandError` if the file cannot be written.
   package static func write(
-    _ bytes: some Sequence<UInt8>, to path: String, makesFolder: Bool = false, what: String = "file"
+    _ bytes: some Sequence<UInt8>, to path: String, makesDirectory: Bool = false, what: String = "file"
   ) throws {
     try ConfinedPath(path).rejectSymlinks()
-    if makesFolder { makeFolder(of: path) }
+    if makesDirectory { makeDirectory(of: path) }
     do { try replace(path, with: Data(bytes)) } catch { throw unwritable(path, what) }
   }
 
-  private static func makeFolder(of path: String) {
-    let folder = URL(fileURLWithPath: path).deletingLastPathComponent()
-    try? FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+  private static func makeDirectory(of path: String) {
+    let directory = URL(fileURLWithPath: path).deletingLastPathComponent()
+    try? FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
   }
 
   private static func replace(_ path: String, with data: Data) throws {
@@ -36,12 +36,12 @@ package enum OutputFile {
 
   /// Checks that a file can be written, before hours are spent on its content.
   ///
-  /// - Parameter makesFolder: whether its folder is created if it is missing.
-  package static func prepare(_ path: String, makesFolder: Bool = true) throws {
+  /// - Parameter makesDirectory: whether its directory is created if it is missing.
+  package static func prepare(_ path: String, makesDirectory: Bool = true) throws {
     try ConfinedPath(path).rejectSymlinks()
-    if makesFolder { makeFolder(of: path) }
-    let folder = URL(fileURLWithPath: path).deletingLastPathComponent().path
-    guard FileManager.default.isWritableFile(atPath: folder), !ScenarioFiles.isFolder(path) else {
+    if makesDirectory { makeDirectory(of: path) }
+    let directory = URL(fileURLWithPath: path).deletingLastPathComponent().path
+    guard FileManager.default.isWritableFile(atPath: directory), !ScenarioFiles.isDirectory(path) else {
       throw unwritable(path)
     }
   }

@@ -20,7 +20,7 @@ struct PairCommand: ParsableCommand {
       out of memory · 130 interrupted.
       """)
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(
@@ -31,7 +31,7 @@ struct PairCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Run the seeds from A to B.", valueName: "A..B"))
   var seeds: SeedRange
 
-  @Option(help: ArgumentHelp("Store the results in this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
   var out: String
 
   @Option(
@@ -70,11 +70,11 @@ struct PairCommand: ParsableCommand {
       try SweepGrid.read(paths, settings: settings.texts, seeds: seeds.seeds),
     ]
     Interruption.listen()
-    if let report { try OutputFile.prepare(report, makesFolder: false) }
+    if let report { try OutputFile.prepare(report, makesDirectory: false) }
     var results: [ResultSet] = []
     for (grid, name) in zip(grids, ["without", "with"]) {
       let sweep = Sweep(
-        grid: grid, folder: out + "/" + name, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30,
+        grid: grid, directory: out + "/" + name, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30,
         budget: nil, failsFast: false, workers: Jobs.count(jobs), isQuiet: quiet, reports: report.map { [$0] } ?? []
       )
       let end = try sweep.run()

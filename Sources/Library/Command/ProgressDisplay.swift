@@ -105,7 +105,8 @@ package final class ProgressDisplay: Sendable {
   private func text(_ done: ProgressLine.Done, _ counts: Counts) -> String {
     var progress = ProgressLine(done, failures: counts.failures)
     progress.inconclusive = counts.inconclusive
-    let (seconds, fraction) = ((ContinuousClock.now - start) / .seconds(1), progress.fraction)
+    let seconds = (ContinuousClock.now - start) / .seconds(1)
+    let fraction = progress.fraction
     if StatusLine.isWatched { return "progress: \(Int(fraction * 100))" }
     if counts.events > 0 {
       progress.eventsPerSecond = Double(counts.events) / seconds

@@ -13,7 +13,7 @@ extension ReplayCommand {
     func refuseOptions() throws {
       guard choose.isEmpty, !logging.log else { throw ValidationError("--choose and --log are for simulated runs") }
     }
-    if let run = try RecordedRun(folder: path) {
+    if let run = try RecordedRun(directory: path) {
       try refuseOptions()
       var summary = try run.replay(of: path).summary
       summary.artifacts = path
@@ -31,21 +31,21 @@ extension ReplayCommand {
 }
 
 extension RecordedRun {
-  /// - Throws: `CommandError` if the recordings do not have the digest in the folder's summary.
-  func replay(of folder: String) throws -> (summary: RunSummary, trace: EventTrace) {
+  /// - Throws: `CommandError` if the recordings do not have the digest in the directory's summary.
+  func replay(of directory: String) throws -> (summary: RunSummary, trace: EventTrace) {
     let simulation = try replay().0.simulation
-    guard let summary = try? RunSummary(json: RunFolder.file("summary.json", of: folder).bytes),
+    guard let summary = try? RunSummary(json: RunDirectory.file("summary.json", of: directory).bytes),
       summary.digest == simulation.digest.hexadecimal
     else {
       throw CommandError(
-        .badInput, "\(folder): the recordings do not match summary.json; expected both as the run left them")
+        .badInput, "\(directory): the recordings do not match summary.json; expected both as the run left them")
     }
     return (summary, simulation.eventTrace())
   }
 }
 
 extension RunStore {
-  /// Stores the files and the page of a run of real processes, and returns their folder.
+  /// Stores the files and the page of a run of real processes, and returns their directory.
   package func keep(live result: RunResult, _ summary: RunSummary, _ trace: EventTrace, adding more: [File] = [])
     throws -> String
   {

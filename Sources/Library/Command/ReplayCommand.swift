@@ -14,17 +14,17 @@ import Foundation
 /// `faultline replay`: repeats a run exactly, or with changed choices.
 struct ReplayCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "replay", abstract: "Repeat a run from its folder, and stop if it differs.",
+    commandName: "replay", abstract: "Repeat a run from its directory, and stop if it differs.",
     discussion: """
       The repeated run must be identical to the first. At the first checkpoint that differs, it stops with exit \
-      code 3. With --choose, or if the choices in the folder's tape were edited, it is a different run: only the \
+      code 3. With --choose, or if the choices in the directory's tape were edited, it is a different run: only the \
       given choices change, and all other random choices stay the same. Such a run is checked and stored like any \
-      other. If the scenario in the folder was edited, the exit code is 65.
+      other. If the scenario in the directory was edited, the exit code is 65.
 
-      The folder of a live run, a live node's recording (*.inputs) and a folder of recordings are repeated step by step.
+      The directory of a live run, a live node's recording (*.inputs) and a directory of recordings are repeated step by step.
       """)
 
-  @Argument(help: "The folder of a run, such as results/runs/leader-crash/7-8e4bf2c1.", completion: .directory)
+  @Argument(help: "The directory of a run, such as results/runs/leader-crash/7-8e4bf2c1.", completion: .directory)
   var path: String
 
   @Option(
@@ -36,7 +36,7 @@ struct ReplayCommand: AsyncParsableCommand {
       valueName: "choice"))
   var choose: [String] = []
 
-  @Option(help: ArgumentHelp("Store the files of a changed run below this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Store the files of a changed run below this directory.", valueName: "dir"))
   var out: String = "results/runs"
 
   @Option(help: "Print text, or one JSON summary object, on standard output.")
@@ -49,77 +49,77 @@ struct ReplayCommand: AsyncParsableCommand {
 
   func run() async throws {
     if let summary = try replayLive() { return try show(summary) }
-    let folder = try RunFolder(path: path, choices: choose)
-    try folder.scenario.requireMachine(path)
+    let directory = try RunDirectory(path: path, choices: choose)
+    try directory.scenario.requireMachine(path)
     Interruption.listen()
     FreedMemory.keepForNextRun()
-    announce(folder)
-    let log = logging.log ? try logging.printer(for: folder.scenario) : nil
+    announce(directory)
+    let log = logging.log ? try logging.printer(for: directory.scenario) : nil
     let start = ContinuousClock.now
-    var telemetry = folder.hasOtherChoices ? TelemetryPlan(folder.scenario) : .off
+    var telemetry = directory.hasOtherChoices ? TelemetryPlan(directory.scenario) : .off
     telemetry.logsCalls = logging.logsCalls
-    let run = Run(folder.scenario, seed: folder.seed, telemetry: telemetry)
+    let run = Run(directory.scenario, seed: directory.seed, telemetry: telemetry)
     // A changed run is another one, to which the tape does not apply.
-    var follower = folder.hasOtherChoices ? nil : TapeFollower(folder.tape)
+    var follower = directory.hasOtherChoices ? nil : TapeFollower(directory.tape)
     let result = try? run.perform(
-      isDrawn: folder.hasOtherChoices, progress: { follower?.follows($0) != false && !Interruption.isRequested },
+      isDrawn: directory.hasOtherChoices, progress: { follower?.follows($0) != false && !Interruption.isRequested },
       log: log)
     if let result { _ = follower?.ends(result) }
     // An interruption changes what real processes do.
     if Interruption.isRequested { throw ExitCode.interrupted }
-    if let drift = follower?.drift { throw Self.error(drift, folder) }
+    if let drift = follower?.drift { throw Self.error(drift, directory) }
     guard let result else { throw ExitCode.interrupted }
-    try finish(result.diagnosed(), folder, start.elapsed)
+    try finish(result.diagnosed(), directory, start.elapsed)
   }
 
-  private func announce(_ folder: RunFolder) {
+  private func announce(_ directory: RunDirectory) {
     guard !quiet else { return }
-    Terminal.tell("faultline \(Version.current): \(folder.scenario.name), seed \(folder.seed)\n")
-    folder.tellVersion()
-    if folder.hasOtherChoices {
+    Terminal.tell("faultline \(Version.current): \(directory.scenario.name), seed \(directory.seed)\n")
+    directory.tellVersion()
+    if directory.hasOtherChoices {
       Terminal.tell("Its choices have changed: all other random choices are the same.\n")
     }
   }
 
-  private static func error(_ drift: TapeFollower.Drift, _ folder: RunFolder) -> CommandError {
+  private static func error(_ drift: TapeFollower.Drift, _ directory: RunDirectory) -> CommandError {
     let from =
       drift.after.map { "after event \($0.events) at \(HumanFormat.moment($0.at.nanoseconds))" }
       ?? "from its beginning"
-    guard folder.tape.version == Version.current else {
+    guard directory.tape.version == Version.current else {
       return CommandError(
         .badInput,
-        "\(folder.path): cannot be repeated: version \(folder.tape.version) made it, and this is \(Version.current), "
+        "\(directory.path): cannot be repeated: version \(directory.tape.version) made it, and this is \(Version.current), "
           + "which acts differently \(from)")
     }
-    guard !folder.scenario.cluster.program.kind.usesRealProcesses else {
-      return errorOfRealProcesses(folder, from: from)
+    guard !directory.scenario.cluster.program.kind.usesRealProcesses else {
+      return errorOfRealProcesses(directory, from: from)
     }
     let other = Version.isExact ? "" : "; another build of version \(Version.current) may have made it"
     return CommandError(
       ExitCode(Verdict.nondeterminism.exitCode),
-      "\(folder.path): the run left its tape: all is the same \(drift.after == nil ? "nowhere" : "up to there"), \(from); "
+      "\(directory.path): the run left its tape: all is the same \(drift.after == nil ? "nowhere" : "up to there"), \(from); "
         + "by event \(drift.by.events) at \(HumanFormat.moment(drift.by.at.nanoseconds)) expected "
         + "\(drift.by.digest.hexadecimal), found \(drift.found.hexadecimal)\(other)")
   }
 
-  private static func errorOfRealProcesses(_ folder: RunFolder, from: String) -> CommandError {
-    let summary = try? RunSummary(json: RunFolder.file("summary.json", of: folder.path).bytes)
+  private static func errorOfRealProcesses(_ directory: RunDirectory, from: String) -> CommandError {
+    let summary = try? RunSummary(json: RunDirectory.file("summary.json", of: directory.path).bytes)
     let changes = summary?.machine.map { $0.differences(to: Machine(hashing: $0.executables.map(\.path))) } ?? []
     guard changes.isEmpty else {
-      return CommandError(.badInput, "\(folder.path): cannot be repeated: \(changes.joined(separator: "; "))")
+      return CommandError(.badInput, "\(directory.path): cannot be repeated: \(changes.joined(separator: "; "))")
     }
     let same =
       summary?.machine == nil ? "" : ", although the executables, the kernel and the processor are the same"
     return CommandError(
       ExitCode(Verdict.nondeterminism.exitCode),
-      "\(folder.path): the run differs \(from)\(same). A library or another file that it reads has changed, or its "
+      "\(directory.path): the run differs \(from)\(same). A library or another file that it reads has changed, or its "
         + "programs do not repeat; 'faultline run --twice' shows where two runs differ")
   }
 
-  private func finish(_ result: RunResult, _ folder: RunFolder, _ wall: Nanoseconds) throws {
+  private func finish(_ result: RunResult, _ directory: RunDirectory, _ wall: Nanoseconds) throws {
     let command = Invocation.command(["replay", path] + choose.flatMap { ["--choose", $0] })
     var summary = result.summary(version: Version.current, wall: wall, replay: command)
-    if folder.hasOtherChoices {
+    if directory.hasOtherChoices {
       summary.artifacts = try RunStore(root: out).keep(
         result, summary, draws: true, while: { !Interruption.isRequested })
     }
@@ -145,7 +145,7 @@ struct InspectCommand: ParsableCommand {
       Repeats the run up to that moment from its scenario and seed, because states are not stored.
       """)
 
-  @Argument(help: "The folder of a run, or a scenario file.", completion: .directory)
+  @Argument(help: "The directory of a run, or a scenario file.", completion: .directory)
   var path: String
 
   @Option(
@@ -175,7 +175,7 @@ struct InspectCommand: ParsableCommand {
 
 extension Run {
   /// - Parameters:
-  ///   - path: a scenario file, or the folder of a run.
+  ///   - path: a scenario file, or the directory of a run.
   ///   - seed: replaces the seed of the scenario or of the run.
   init(at path: String, seed: UInt64?, settings: [String] = []) throws {
     if ScenarioFiles.isScenario(path) {
@@ -185,16 +185,16 @@ extension Run {
       return
     }
     guard settings.isEmpty else {
-      throw ValidationError("--set goes with a scenario file; the folder of a run has one that is settled")
+      throw ValidationError("--set goes with a scenario file; the directory of a run has one that is settled")
     }
-    let folder = try RunFolder(path: path)
-    try folder.scenario.requireMachine(path)
-    folder.tellVersion()
-    self.init(folder.scenario, seed: seed ?? folder.seed, telemetry: .off)
+    let directory = try RunDirectory(path: path)
+    try directory.scenario.requireMachine(path)
+    directory.tellVersion()
+    self.init(directory.scenario, seed: seed ?? directory.seed, telemetry: .off)
   }
 }
 
-extension RunFolder {
+extension RunDirectory {
   /// Warns if another version made the run, because repeating it may then give another run.
   func tellVersion() {
     guard tape.version != Version.current else { return }

@@ -19,23 +19,23 @@ struct ReportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "report", abstract: "Write a self-contained HTML page about a run or a sweep.",
     discussion: """
-      Writes report.html into the folder of the run or sweep. The command repeats a run to show its messages and \
+      Writes report.html into the directory of the run or sweep. The command repeats a run to show its messages and \
       states. If the run cannot be repeated, for example because another version made it, the page shows what the \
       run's files contain and says what is missing. If 'faultline shrink' has stored a smallest scenario in the \
-      folder, the page shows it below the verdict. Exit codes: 0 a page, drawing or text was written · 65 nothing \
+      directory, the page shows it below the verdict. Exit codes: 0 a page, drawing or text was written · 65 nothing \
       can be shown · 74 cannot write.
       """)
 
   enum Drawing: String, ExpressibleByArgument, CaseIterable { case lanes, spacetime }
 
   @Argument(
-    help: "The folder of a run, such as results/runs/leader-crash/7-8e4bf2c1, or of a sweep.",
+    help: "The directory of a run, such as results/runs/leader-crash/7-8e4bf2c1, or of a sweep.",
     completion: .directory)
   var path: String
 
   @Option(
     help: ArgumentHelp(
-      "Write to this file; by default report.html in the folder, or standard output with --text or --svg.",
+      "Write to this file; by default report.html in the directory, or standard output with --text or --svg.",
       valueName: "file")
   )
   var out: String?
@@ -116,22 +116,22 @@ struct ReportCommand: ParsableCommand {
   }
 
   private func record() throws -> RunRecord {
-    let live = try RecordedRun(folder: path)?.replay(of: path).trace
+    let live = try RecordedRun(directory: path)?.replay(of: path).trace
     do throws(RunRecord.Unreadable) {
       let files: RunRecord.Files = { name in
-        Result { () throws(ScenarioError) in try RunFolder.file(name, of: path).bytes }
+        Result { () throws(ScenarioError) in try RunDirectory.file(name, of: path).bytes }
           .mapError { RunRecord.Unreadable($0.message) }
       }
-      let folder = Result { () throws(ScenarioError) in try RunFolder(path: path) }
+      let directory = Result { () throws(ScenarioError) in try RunDirectory(path: path) }
         .mapError { RunRecord.Unreadable($0.message) }
       // A damaged summary is an error, which should not come only after the whole run was repeated.
       _ = try RunSummary(json: files("summary.json").get())
       let trace =
-        live.map(Result.success) ?? Result { () throws(RunRecord.Unreadable) in try self.trace(of: folder.get()) }
+        live.map(Result.success) ?? Result { () throws(RunRecord.Unreadable) in try self.trace(of: directory.get()) }
       let record = try RunRecord(files: files, trace: trace)
-      if case .success(let folder) = folder,
-        folder.tape.seed != record.summary.seed
-          || record.trace != nil && folder.tape.end.digest.hexadecimal != record.summary.digest
+      if case .success(let directory) = directory,
+        directory.tape.seed != record.summary.seed
+          || record.trace != nil && directory.tape.end.digest.hexadecimal != record.summary.digest
       {
         throw RunRecord.Unreadable(
           "summary.json and \(TapeFile.name) are of different runs; expected those of one run")
@@ -143,20 +143,20 @@ struct ReportCommand: ParsableCommand {
   }
 
   /// The trace of the repeated run.
-  private func trace(of folder: RunFolder) throws(RunRecord.Unreadable) -> EventTrace {
-    guard !folder.hasOtherChoices else {
+  private func trace(of directory: RunDirectory) throws(RunRecord.Unreadable) -> EventTrace {
+    guard !directory.hasOtherChoices else {
       throw RunRecord.Unreadable("its choices were edited since, which makes it another run")
     }
     let display = ProgressDisplay(isOn: !quiet, runs: 1)
     defer { display.clear() }
-    let run = Run(folder.scenario, seed: folder.seed, telemetry: .off)
-    guard let (trace, end) = run.trace(progress: display.follow(folder.scenario)) else {
+    let run = Run(directory.scenario, seed: directory.seed, telemetry: .off)
+    guard let (trace, end) = run.trace(progress: display.follow(directory.scenario)) else {
       throw RunRecord.Unreadable("it was interrupted")
     }
-    guard end.digest == folder.tape.end.digest else {
+    guard end.digest == directory.tape.end.digest else {
       let maker =
-        folder.tape.version == Version.current
-        ? "" : ": it was made by version \(folder.tape.version), and this is \(Version.current)"
+        directory.tape.version == Version.current
+        ? "" : ": it was made by version \(directory.tape.version), and this is \(Version.current)"
       throw RunRecord.Unreadable("repeated, it comes to another digest\(maker)")
     }
     return trace

@@ -34,9 +34,9 @@ struct ResultsOutput: ParsableArguments {
 
   func show(_ results: ResultSet, _ summary: SweepSummary) throws {
     var summary = summary
-    let failures = SweptFailures(in: results.folder)
+    let failures = SweptFailures(in: results.directory)
     for (place, group) in summary.groups.enumerated() {
-      summary.groups[place].artifacts = failures.folder(
+      summary.groups[place].artifacts = failures.directory(
         scenario: group.scenario, seed: group.seed, digest: group.digest)
     }
     let table = measures.map { MeasureTable(summary, measures: $0.names) }
@@ -45,15 +45,16 @@ struct ResultsOutput: ParsableArguments {
     }
     if let junit {
       let report = try results.junit(doubts: summary.doubts) { scenario, seed, digest in
-        failures.folder(scenario: scenario, seed: seed, digest: digest).map(DrawnRun.attachment(in:))
+        failures.directory(scenario: scenario, seed: seed, digest: digest).map(DrawnRun.attachment(in:))
       }
       try OutputFile.write(report.utf8, to: junit)
     }
     guard format == .text else { return try Terminal.write(ResultsJSON.line(summary)) }
     if let table, !quiet { try Terminal.print(table.markdown) }
     if quiet, !summary.isComplete {
-      let (runs, asked) = (HumanFormat.count(UInt64(summary.runs)), HumanFormat.count(UInt64(summary.asked)))
-      Terminal.tell("\(results.folder): \(runs) of \(asked) runs have results\n")
+      let runs = HumanFormat.count(UInt64(summary.runs))
+      let asked = HumanFormat.count(UInt64(summary.asked))
+      Terminal.tell("\(results.directory): \(runs) of \(asked) runs have results\n")
     }
     let (style, width) = Terminal.page(STDOUT_FILENO)
     let text = ResultsText.text(summary, style: style, width: width, failuresOnly: quiet || table != nil)
@@ -68,13 +69,13 @@ struct ResultsCommand: ParsableCommand {
     commandName: "results", abstract: "Show the results of a sweep, with 95 % intervals.",
     discussion: "The exit code is that of the sweep, which is that of its worst seed.")
 
-  @Argument(help: "The folder of a sweep.", completion: .directory)
-  var folder: String
+  @Argument(help: "The directory of a sweep.", completion: .directory)
+  var directory: String
 
   @OptionGroup var output: ResultsOutput
 
   func run() throws {
-    let results = try ResultSet.open(folder)
+    let results = try ResultSet.open(directory)
     let summary = try results.summary()
     try output.show(results, summary)
     if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
@@ -90,20 +91,20 @@ struct MergeCommand: ParsableCommand {
       code is that of the sweep. It is also 2 if all runs passed, but some runs of the sweep are missing.
       """)
 
-  @Argument(help: "The folders of the parts.", completion: .directory)
-  var folders: [String]
+  @Argument(help: "The directories of the parts.", completion: .directory)
+  var directories: [String]
 
   @Option(
-    help: ArgumentHelp("Write the merged results to this folder, which must have no results yet.", valueName: "dir")
+    help: ArgumentHelp("Write the merged results to this directory, which must have no results yet.", valueName: "dir")
   )
   var out: String
 
   @OptionGroup var output: ResultsOutput
 
   func run() throws {
-    let lock = try FolderLock(out)
+    let lock = try DirectoryLock(out)
     defer { withExtendedLifetime(lock) {} }
-    let whole = try ResultSet.merge(folders, into: out) { Terminal.tell("\($0)\n") }
+    let whole = try ResultSet.merge(directories, into: out) { Terminal.tell("\($0)\n") }
     let summary = try whole.summary()
     try output.show(whole, summary)
     if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
@@ -122,14 +123,14 @@ struct CompareCommand: ParsableCommand {
       A threshold fails if the mean difference exceeds it and the 95 % interval of the difference does not include \
       zero. 'failures' limits the number of seeds that fail only in the later sweep.
 
-      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 a folder has no results, or \
+      Exit codes: 0 every threshold holds, or there is none · 1 a threshold fails · 65 a directory has no results, or \
       the sweeps have no seed in common.
       """)
 
-  @Argument(help: "The folder of the earlier sweep.", completion: .directory)
+  @Argument(help: "The directory of the earlier sweep.", completion: .directory)
   var before: String
 
-  @Argument(help: "The folder of the later sweep.", completion: .directory)
+  @Argument(help: "The directory of the later sweep.", completion: .directory)
   var after: String
 
   @Option(

@@ -72,7 +72,7 @@ struct RootCommand: AsyncParsableCommand {
       }
       if ["test", "archive", "release", "lab", "live"].contains(word) {
         return
-          "'\(word)' needs the sources of Faultline, and is a command of the script `faultline` in their folder"
+          "'\(word)' needs the sources of Faultline, and is a command of the script `faultline` in their directory"
       }
       let hint = suggestion(for: word, among: names)
       return "unknown command '\(word)'" + (hint.isEmpty ? "; expected \(names.joined(separator: ", "))" : hint)

@@ -12,8 +12,8 @@ struct RunCommand: AsyncParsableCommand {
     commandName: "run",
     abstract: "Run scenarios and check their expectations.",
     discussion: """
-      If a folder is given, every *.yaml and *.yml file directly in it is run. All scenarios are read before the \
-      first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the folder \
+      If a directory is given, every *.yaml and *.yml file directly in it is run. All scenarios are read before the \
+      first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the directory \
       given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS replace what the \
       scenarios say about sampling and propagation.
       """)
@@ -22,7 +22,7 @@ struct RunCommand: AsyncParsableCommand {
 
   enum Artifacts: String, ExpressibleByArgument, CaseIterable { case all, failures, none }
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(help: "Run this seed instead of the scenario's own.")
@@ -31,7 +31,7 @@ struct RunCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
   var seeds: SeedRange?
 
-  @Option(help: ArgumentHelp("Store the files of the runs below this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Store the files of the runs below this directory.", valueName: "dir"))
   var out: String = "results/runs"
 
   @OptionGroup var settings: Settings

@@ -32,7 +32,7 @@ extension Scenario {
   }
 }
 
-/// Reads the scenarios that the command line names as files and folders. All are read before any of them runs.
+/// Reads the scenarios that the command line names as files and directories. All are read before any of them runs.
 package enum ScenarioFiles {
   /// Reads scenarios in order to run them.
   package static func read(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
@@ -58,8 +58,8 @@ package enum ScenarioFiles {
     for path in paths {
       let inside = yamlFiles(in: path)
       if let inside, inside.isEmpty {
-        let others = FolderLeftovers(path).map { "; it holds \($0.list)" } ?? ""
-        Terminal.complain("\(path): found no *.yaml or *.yml file directly in this folder\(others)")
+        let others = DirectoryLeftovers(path).map { "; it holds \($0.list)" } ?? ""
+        Terminal.complain("\(path): found no *.yaml or *.yml file directly in this directory\(others)")
         failed = true
       }
       for file in inside ?? [path] {
@@ -75,9 +75,9 @@ package enum ScenarioFiles {
     return files
   }
 
-  /// An installed program has the included scenarios beside itself. They count where there is no folder `scenarios`.
+  /// An installed program has the included scenarios beside itself. They count where there is no directory `scenarios`.
   static func included(_ path: String) -> String {
-    guard path.isWithin("scenarios"), !isFolder("scenarios") else { return path }
+    guard path.isWithin("scenarios"), !isDirectory("scenarios") else { return path }
     let home = Invocation.executable.deletingLastPathComponent().path
     let places = [path, "../share/faultline/\(path)"].map { absolutePath($0, in: home) }
     return places.first(where: CommandWords.exists) ?? path
@@ -89,23 +89,23 @@ package enum ScenarioFiles {
     return name.hasSuffix(".yaml") || name.hasSuffix(".yml")
   }
 
-  /// The scenarios directly in a folder, sorted by name; nil if `path` is no folder.
+  /// The scenarios directly in a directory, sorted by name; nil if `path` is no directory.
   package static func yamlFiles(in path: String) -> [String]? {
-    guard isFolder(path) else { return nil }
+    guard isDirectory(path) else { return nil }
     let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
     return names.filter { isScenario($0) && !$0.hasPrefix(".") }.sorted().map { path.appendingPath($0) }
   }
 
-  package static func isFolder(_ path: String) -> Bool {
-    var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue
+  package static func isDirectory(_ path: String) -> Bool {
+    var isDirectory: ObjCBool = false
+    return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory.boolValue
   }
 
-  /// Lists on standard error what looks like a scenario in the given folders but is not read. Otherwise a CI job could
+  /// Lists on standard error what looks like a scenario in the given directories but is not read. Otherwise a CI job could
   /// pass because it runs fewer scenarios than its author believes.
   package static func tellLeftovers(in paths: [String]) {
-    for path in paths where isFolder(path) {
-      if let leftovers = FolderLeftovers(path) { Terminal.tell("\(path): not included: \(leftovers.list)\n") }
+    for path in paths where isDirectory(path) {
+      if let leftovers = DirectoryLeftovers(path) { Terminal.tell("\(path): not included: \(leftovers.list)\n") }
     }
   }
 
@@ -120,13 +120,13 @@ package enum ScenarioFiles {
   }
 }
 
-/// What a folder contains besides the scenarios that are read from it: subfolders with scenarios, and files that look
+/// What a directory contains besides the scenarios that are read from it: subdirectories with scenarios, and files that look
 /// like scenarios.
-struct FolderLeftovers {
-  /// `the folder rounds (3 scenarios), old.yaml.txt`
+struct DirectoryLeftovers {
+  /// `the directory rounds (3 scenarios), old.yaml.txt`
   let list: String
 
-  /// The maximum number of entries that are examined below each subfolder, so that it does not search a whole disk.
+  /// The maximum number of entries that are examined below each subdirectory, so that it does not search a whole disk.
   private static let mostEntries = 2_000
 
   /// - Returns: nil if there is nothing of the kind.
@@ -134,10 +134,10 @@ struct FolderLeftovers {
     var found: [String] = []
     for name in ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted() {
       let inside = path.appendingPath(name)
-      if ScenarioFiles.isFolder(inside) {
+      if ScenarioFiles.isDirectory(inside) {
         guard !name.hasPrefix(".") else { continue }
         let count = Self.scenarios(below: inside)
-        if count > 0 { found.append("the folder \(name) (\(count) scenario\(count == 1 ? "" : "s"))") }
+        if count > 0 { found.append("the directory \(name) (\(count) scenario\(count == 1 ? "" : "s"))") }
       } else if name.hasPrefix(".") ? ScenarioFiles.isScenario(name) : Self.looksLikeScenario(name, inside) {
         found.append(name)
       }
@@ -147,8 +147,8 @@ struct FolderLeftovers {
     list = found.prefix(8).joined(separator: ", ") + (rest > 0 ? " and \(rest) more" : "")
   }
 
-  private static func scenarios(below folder: String) -> Int {
-    guard let entries = FileManager.default.enumerator(atPath: folder) else { return 0 }
+  private static func scenarios(below directory: String) -> Int {
+    guard let entries = FileManager.default.enumerator(atPath: directory) else { return 0 }
     var count = 0
     for _ in 0..<mostEntries {
       guard let entry = entries.nextObject() as? String else { break }
@@ -157,8 +157,8 @@ struct FolderLeftovers {
         entries.skipDescendants()
         continue
       }
-      // The folder of a run contains a copy of its scenario, which is not meant to be run as a test.
-      let tape = folder.appendingPath((entry as NSString).deletingLastPathComponent).appendingPath("tape.jsonl")
+      // The directory of a run contains a copy of its scenario, which is not meant to be run as a test.
+      let tape = directory.appendingPath((entry as NSString).deletingLastPathComponent).appendingPath("tape.jsonl")
       if ScenarioFiles.isScenario(name), !FileManager.default.fileExists(atPath: tape) { count += 1 }
     }
     return count

@@ -17,14 +17,14 @@ struct ScoreCommand: ParsableCommand {
 
       The scenarios' expectations are not checked, except safety. DIR gets score.html, runs.csv with a line for \
       each run, and the sweep in DIR/sweep. All three are replaced each time, because a program may have changed. \
-      docs/policies.md describes how to write a policy.
+      docs/how-to/policies.md describes how to write a policy.
 
       Exit codes: 0 the scores are written · 1 a run violated an invariant, or a policy failed · 65 bad input · 70 \
       a run crashed or hung · 130 interrupted.
       """)
 
   @Argument(
-    help: "Scenario files and folders; by default scenarios/mesh/suite.",
+    help: "Scenario files and directories; by default scenarios/mesh/suite.",
     completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String] = []
 
@@ -44,7 +44,7 @@ struct ScoreCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Run the seeds from A to B.", valueName: "A..B"))
   var seeds = SeedRange(argument: "1..8")!
 
-  @Option(help: ArgumentHelp("Store the results in this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
   var out = "results/runs/score"
 
   @Option(help: ArgumentHelp("Update the marked table in this Markdown page.", valueName: "file"))
@@ -93,7 +93,7 @@ struct ScoreCommand: ParsableCommand {
     try checkPolicies(in: files[0].path)
     let grid = try SweepGrid.read(paths, settings: settings.texts + ["expect=[safety]", vary], seeds: seeds.seeds)
     Interruption.listen()
-    if let report { try OutputFile.prepare(report, makesFolder: false) }
+    if let report { try OutputFile.prepare(report, makesDirectory: false) }
     let scores = try Scores(try sweep(grid), policies: policies.map(\.name))
     let descriptions = files.map { ($0.scenario.name, $0.scenario.description) }
     let page = ScorePage(scores, descriptions: Dictionary(uniqueKeysWithValues: descriptions))
@@ -124,18 +124,18 @@ struct ScoreCommand: ParsableCommand {
 
   /// A run that ends early has no utility that could be compared, so the first one stops the sweep.
   private func sweep(_ grid: SweepGrid) throws -> ResultSet {
-    let folder = out + "/sweep"
+    let directory = out + "/sweep"
     do {
-      let lock = try FolderLock(folder)
+      let lock = try DirectoryLock(directory)
       defer { withExtendedLifetime(lock) {} }
-      for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+      for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
       where name.hasPrefix("results.sqlite") {
-        try FileManager.default.removeItem(atPath: "\(folder)/\(name)")
+        try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
       }
     }
     for name in ["score.html", "runs.csv"] { try? FileManager.default.removeItem(atPath: "\(out)/\(name)") }
     let sweep = Sweep(
-      grid: grid, folder: folder, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30, budget: nil,
+      grid: grid, directory: directory, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30, budget: nil,
       failsFast: true, workers: Jobs.count(jobs), isQuiet: quiet, continues: false)
     let (results, stop) = try sweep.run()
     if stop == .interrupted {
@@ -145,7 +145,7 @@ struct ScoreCommand: ParsableCommand {
     let summary = try results.summary()
     if let count = summary.verdicts[.inconclusive], count > 0, !quiet {
       Terminal.tell(
-        "Inconclusive runs count too, such as those in which a fault had no effect: \(count), see 'faultline results \(folder)'.\n"
+        "Inconclusive runs count too, such as those in which a fault had no effect: \(count), see 'faultline results \(directory)'.\n"
       )
     }
     guard let failure = summary.groups.first(where: \.verdict.isFailure) else { return results }
@@ -157,10 +157,10 @@ struct ScoreCommand: ParsableCommand {
 
   /// The suite below the working directory, or else in the checkout in which this program was built.
   private static var includedSuite: String {
-    let folders = sequence(first: Invocation.executable.resolvingSymlinksInPath()) {
+    let directories = sequence(first: Invocation.executable.resolvingSymlinksInPath()) {
       $0.pathComponents.count > 1 ? $0.deletingLastPathComponent() : nil
     }
-    return ([suite] + folders.map { "\($0.path)/\(suite)" }).first { FileManager.default.fileExists(atPath: $0) }
+    return ([suite] + directories.map { "\($0.path)/\(suite)" }).first { FileManager.default.fileExists(atPath: $0) }
       ?? suite
   }
 }

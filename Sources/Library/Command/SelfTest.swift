@@ -27,9 +27,9 @@ enum SelfTest {
 
   /// nil if both runs pass with the same digest.
   static func problem() -> String? {
-    let temporary = FaultlineProcesses.RunFolder()
+    let temporary = FaultlineProcesses.RunDirectory()
     defer { extendLifetime(temporary) }
-    let directory = temporary.temporaryFolder(for: "doctor")
+    let directory = temporary.temporaryDirectory(for: "doctor")
     do {
       try writeProject(to: directory)
       let command = #"cd "$1" && exec "$0" run compose.yaml --twice --no-report"#

@@ -21,7 +21,7 @@ struct ShrinkCommand: ParsableCommand {
       was written · 2 the run does not fail · 65 bad input · 74 cannot write.
       """)
 
-  @Argument(help: "A scenario file, or the folder of a run.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "A scenario file, or the directory of a run.", completion: .file(extensions: ["yaml", "yml"]))
   var path: String
 
   @Option(help: "Run this seed instead of the scenario's own.")
@@ -35,7 +35,7 @@ struct ShrinkCommand: ParsableCommand {
   @Option(
     help: ArgumentHelp(
       """
-      Write the small scenario to this file. The default is smallest.yaml in the folder of the run, whose report \
+      Write the small scenario to this file. The default is smallest.yaml in the directory of the run, whose report \
       then shows it, or results/shrunk/<name>-<seed>.yaml for a scenario file.
       """,
       valueName: "file"))
@@ -51,7 +51,8 @@ struct ShrinkCommand: ParsableCommand {
 
   func run() throws {
     let run = try Run(at: path, seed: seed, settings: settings.texts)
-    let (scenario, seed) = (run.scenario, run.seed)
+    let scenario = run.scenario
+    let seed = run.seed
     Interruption.listen()
     FreedMemory.keepForNextRun()
     let file = out ?? defaultFile(scenario, seed)
@@ -82,7 +83,7 @@ struct ShrinkCommand: ParsableCommand {
     let smallest = ScenarioWriter.brief(
       shrinker.scenario.named(scenario.name), comments: [sentence, ""] + head,
       in: URL(fileURLWithPath: file).deletingLastPathComponent().path)
-    try OutputFile.write(smallest.utf8, to: file, makesFolder: true, what: "scenario")
+    try OutputFile.write(smallest.utf8, to: file, makesDirectory: true, what: "scenario")
     guard !quiet else { return }
     let report =
       isRun && out == nil && self.seed == nil
@@ -92,7 +93,7 @@ struct ShrinkCommand: ParsableCommand {
 
   private var isRun: Bool { !ScenarioFiles.isScenario(path) }
 
-  /// The result is stored in the run's folder only if it was made with the seed of that run.
+  /// The result is stored in the run's directory only if it was made with the seed of that run.
   private func defaultFile(_ scenario: Scenario, _ seed: UInt64) -> String {
     isRun && self.seed == nil
       ? "\(path)/\(RunRecord.smallestName)" : "results/shrunk/\(scenario.name)-\(seed).yaml"
@@ -104,7 +105,8 @@ struct ShrinkCommand: ParsableCommand {
   }
 
   private func story(_ shrinker: Shrinker, _ name: String, _ seed: UInt64, _ time: Nanoseconds) -> [String] {
-    let (before, after) = (shrinker.before, shrinker.size)
+    let before = shrinker.before
+    let after = shrinker.size
     let cluster = shrinker.scenario.cluster
     let keepsNodes =
       cluster.nodes.count > 1

@@ -39,7 +39,7 @@ struct EngineOptions: ParsableArguments {
 struct Slurm {
   static let partLimit = 1_000
 
-  /// The absolute path of the folder for scripts and logs.
+  /// The absolute path of the directory for scripts and logs.
   let office: String
   /// The user's options for `sbatch`.
   let options: [String]

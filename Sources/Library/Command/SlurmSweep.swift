@@ -9,7 +9,7 @@ import FaultlineSystem
 import Foundation
 
 /// A sweep that runs on Slurm: an array job with a part of the seeds in each task, followed by a job that merges the
-/// parts. All nodes must have access to the folder.
+/// parts. All nodes must have access to the directory.
 ///
 /// While the sweep runs, `DIR/parts/K` holds the results of part K, and `DIR/slurm` the scripts, the logs and the exit
 /// code of each part. After the merge only `DIR/results.sqlite` is left, as after a sweep on one machine.
@@ -20,16 +20,16 @@ struct SlurmSweep {
   /// The minimum number of runs in a part. Smaller parts would spend more time in the queue than running.
   static let seedsInPart = 1_000
 
-  /// The absolute path of the sweep's folder.
-  private var folder: String { URL(fileURLWithPath: command.out).path }
-  private var office: String { "\(folder)/slurm" }
+  /// The absolute path of the sweep's directory.
+  private var directory: String { URL(fileURLWithPath: command.out).path }
+  private var office: String { "\(directory)/slurm" }
   private var slurm: Slurm { Slurm(office: office, options: command.engine.sbatch) }
-  private func part(_ number: Int) -> String { "\(folder)/parts/\(number)" }
+  private func part(_ number: Int) -> String { "\(directory)/parts/\(number)" }
 
   func run() throws -> (results: ResultSet, stop: Sweep.Stop) {
-    let versions = try SweepVersions(grid, outputs: [folder] + command.reports)
-    if ResultSet.exists(in: folder), let results = try finished(versions) { return (results, .done) }
-    let lock = try FolderLock(office)
+    let versions = try SweepVersions(grid, outputs: [directory] + command.reports)
+    if ResultSet.exists(in: directory), let results = try finished(versions) { return (results, .done) }
+    let lock = try DirectoryLock(office)
     defer { withExtendedLifetime(lock) {} }
     let everything = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) })
     let runs = everything.reduce(0) { count, _ in count + 1 }
@@ -73,19 +73,19 @@ struct SlurmSweep {
     }
     while slurm.isInQueue(merge), !Interruption.isRequested { usleep(300_000) }
     if Interruption.isRequested { return (try partial(), .interrupted) }
-    guard ResultSet.exists(in: folder) else {
+    guard ResultSet.exists(in: directory) else {
       throw CommandError(.internalError, "the parts could not be merged: see \(office)/merge.log")
     }
-    try? FileManager.default.removeItem(atPath: "\(folder)/parts")
+    try? FileManager.default.removeItem(atPath: "\(directory)/parts")
     try? FileManager.default.removeItem(atPath: office)
-    return (try ResultSet.open(folder), .done)
+    return (try ResultSet.open(directory), .done)
   }
 
-  /// The results of a sweep that is already merged. Throws if the folder holds another sweep.
+  /// The results of a sweep that is already merged. Throws if the directory holds another sweep.
   ///
   /// Returns nil if the sweep has to run again. The results are then removed, because parts merge only into a new file.
   private func finished(_ versions: SweepVersions) throws -> ResultSet? {
-    let results = try ResultSet.open(folder, readOnly: false)
+    let results = try ResultSet.open(directory, readOnly: false)
     let (sets, hasDiscarded) = try versions.resume(results)
     // An earlier command may have discarded the runs of a scenario, and ended before it repeated them.
     let lacksRuns = try zip(sets, grid.sets).contains {
@@ -93,7 +93,7 @@ struct SlurmSweep {
     }
     guard hasDiscarded || lacksRuns else { return results }
     guard try results.sets().count == sets.count else {
-      throw ResultError.bad(path: folder, "holds other scenarios too; give the sweep another folder with --out")
+      throw ResultError.bad(path: directory, "holds other scenarios too; give the sweep another directory with --out")
     }
     try FileManager.default.removeItem(atPath: results.path)
     return nil
@@ -109,18 +109,18 @@ struct SlurmSweep {
 
   // MARK: Files
 
-  /// Stores the division into parts. Throws if the folder has other parts, because seeds would then be run twice.
+  /// Stores the division into parts. Throws if the directory has other parts, because seeds would then be run twice.
   private func keepPlan(_ count: Int) throws {
-    try ConfinedPath(folder).rejectSymlinksRecursively()
+    try ConfinedPath(directory).rejectSymlinksRecursively()
     let path = "\(office)/plan"
     let plan = ([Version.build, "\(count)"] + command.taskArguments).joined(separator: "\n") + "\n"
     if let found = FileManager.default.contents(atPath: path), found != Data(plan.utf8) {
       throw ResultError.bad(
-        path: folder,
-        "holds the parts of another sweep; give this one another folder with --out, or remove \(folder)/parts and \(office)"
+        path: directory,
+        "holds the parts of another sweep; give this one another directory with --out, or remove \(directory)/parts and \(office)"
       )
     }
-    try ConfinedPath("\(folder)/parts").createDirectory()
+    try ConfinedPath("\(directory)/parts").createDirectory()
     try OutputFile.write(plan.utf8, to: path)
   }
 
@@ -140,7 +140,7 @@ struct SlurmSweep {
       #!/bin/sh
       part="$SLURM_ARRAY_TASK_ID"
       export FAULTLINE_COMMAND=\(Invocation.shell([Invocation.program]))
-      \(Invocation.shell(words)) --shard "$part/\(count)" --out \(Invocation.shell(["\(folder)/parts"]))/"$part"
+      \(Invocation.shell(words)) --shard "$part/\(count)" --out \(Invocation.shell(["\(directory)/parts"]))/"$part"
       code=$?
       echo $code >\(Invocation.shell([office]))/"$part".end
       exit $code
@@ -151,7 +151,7 @@ struct SlurmSweep {
   /// Merges the parts only if all of them are complete. This also works if the command that submitted the jobs has
   /// ended.
   private func mergeScript(_ count: Int) -> String {
-    let words = [Invocation.executable.path, "merge"] + (1...count).map(part) + ["--out", folder, "--quiet"]
+    let words = [Invocation.executable.path, "merge"] + (1...count).map(part) + ["--out", directory, "--quiet"]
     return """
       #!/bin/sh
       for part in $(seq 1 \(count)); do

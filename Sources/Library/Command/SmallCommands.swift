@@ -11,7 +11,7 @@ struct ValidateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "validate", abstract: "Check scenario files without running them.")
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @OptionGroup var settings: Settings
@@ -40,7 +40,7 @@ struct ListCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List scenarios with their descriptions.")
 
-  @Argument(help: "Scenario files and folders; by default the folders in scenarios.")
+  @Argument(help: "Scenario files and directories; by default the directories in scenarios.")
   var paths: [String] = []
 
   func run() throws {
@@ -56,16 +56,16 @@ struct ListCommand: ParsableCommand {
     }
   }
 
-  /// Every folder directly in `scenarios` that holds scenarios.
+  /// Every directory directly in `scenarios` that holds scenarios.
   private static func subjects() throws -> [String] {
     let home = ScenarioFiles.included("scenarios")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: home)) ?? []
-    let folders = names.sorted().map { "\(home)/\($0)" }.filter { !(ScenarioFiles.yamlFiles(in: $0) ?? []).isEmpty }
-    guard !folders.isEmpty else {
+    let directories = names.sorted().map { "\(home)/\($0)" }.filter { !(ScenarioFiles.yamlFiles(in: $0) ?? []).isEmpty }
+    guard !directories.isEmpty else {
       throw CommandError(
-        .badInput, "\(home): found no scenarios here; name files or folders, or change to the folder that holds it")
+        .badInput, "\(home): found no scenarios here; name files or directories, or change to the directory that holds it")
     }
-    return folders
+    return directories
   }
 }
 

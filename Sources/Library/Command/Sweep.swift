@@ -12,7 +12,7 @@ import Foundation
 /// Performs a sweep: distributes its jobs to worker processes, and stores their results.
 struct Sweep {
   let grid: SweepGrid
-  let folder: String
+  let directory: String
   let shard: Shard
   let retries: Bool
   let timeout: TimeSpan
@@ -24,17 +24,17 @@ struct Sweep {
   let isQuiet: Bool
   /// Whether the same command continues a sweep that has stopped.
   var continues = true
-  /// The files that the command writes outside of `folder`.
+  /// The files that the command writes outside of `directory`.
   var reports: [String] = []
 
   /// Why a sweep ended.
   enum Stop { case done, interrupted, outOfBudget, failed }
 
   func run() throws -> (results: ResultSet, stop: Stop) {
-    let lock = try FolderLock(folder)
+    let lock = try DirectoryLock(directory)
     defer { withExtendedLifetime(lock) {} }
-    let results = try ResultSet.openOrCreate(folder)
-    let versions = try SweepVersions(grid, outputs: [folder] + reports)
+    let results = try ResultSet.openOrCreate(directory)
+    let versions = try SweepVersions(grid, outputs: [directory] + reports)
     let sets = try versions.resume(results).sets
     if retries { for set in sets { _ = try results.forgetUnfinished(set) } }
     let jobs = try self.jobs(results, sets)

@@ -18,16 +18,16 @@ struct SweepCommand: ParsableCommand {
       sweep continues.
 
       The exit code is that of the worst seed: 0 all passed · 1 a violation · 2 inconclusive · 70 a seed crashed, \
-      hung or ran out of memory. docs/sweeps.md explains the tables.
+      hung or ran out of memory. docs/how-to/sweeps.md explains the tables.
       """)
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(help: ArgumentHelp("Run the seeds from A to B instead of the scenarios' own.", valueName: "A..B"))
   var seeds: SeedRange?
 
-  @Option(help: ArgumentHelp("Store the results in this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
   var out: String
 
   @OptionGroup var settings: Settings
@@ -89,7 +89,7 @@ struct SweepCommand: ParsableCommand {
 
   private func local(_ grid: SweepGrid, _ shard: Shard) -> Sweep {
     Sweep(
-      grid: grid, folder: out, shard: shard, retries: retry, timeout: timeout, memory: memory.bytes, budget: budget,
+      grid: grid, directory: out, shard: shard, retries: retry, timeout: timeout, memory: memory.bytes, budget: budget,
       failsFast: failFast, workers: Jobs.count(jobs), isQuiet: output.quiet, reports: reports)
   }
 

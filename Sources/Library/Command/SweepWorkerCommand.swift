@@ -44,7 +44,8 @@ struct SweepWorkerCommand: ParsableCommand {
   }
 
   private static func answer(_ scenario: Scenario, _ seed: UInt64) throws -> [UInt8] {
-    let (start, cpu) = (ContinuousClock.now, ProcessorTime.used)
+    let start = ContinuousClock.now
+    let cpu = ProcessorTime.used
     let result = try Run(scenario, seed: seed, telemetry: .off).perform()
     var summary = result.summary(wall: start.elapsed)
     // Expected events are included even if they did not occur.

@@ -17,20 +17,20 @@ struct SweptFailures {
 
   private let store: RunStore
 
-  /// - Parameter results: the folder of the sweep.
+  /// - Parameter results: the directory of the sweep.
   init(in results: String) { store = RunStore(root: "\(results)/failures") }
 
-  /// The folder with the files of a seed; nil if it has none.
-  func folder(scenario: String, seed: Int64, digest: String) -> String? {
+  /// The directory with the files of a seed; nil if it has none.
+  func directory(scenario: String, seed: Int64, digest: String) -> String? {
     guard !digest.isEmpty else { return nil }
-    let folder = store.folder(scenario: scenario, seed: UInt64(clamping: seed), digest: digest)
-    return ScenarioFiles.isFolder(folder) ? folder : nil
+    let directory = store.directory(scenario: scenario, seed: UInt64(clamping: seed), digest: digest)
+    return ScenarioFiles.isDirectory(directory) ? directory : nil
   }
 
   func keep(_ summary: SweepSummary, of grid: SweepGrid, isQuiet: Bool) throws {
     // Seeds that crashed, hung or ran out of memory are not repeated, because they would do the same to this process.
     let groups = summary.groups.filter { [.violation, .inconclusive].contains($0.verdict) }.prefix(Self.most)
-    let missing = groups.filter { folder(scenario: $0.scenario, seed: $0.seed, digest: $0.digest) == nil }
+    let missing = groups.filter { directory(scenario: $0.scenario, seed: $0.seed, digest: $0.digest) == nil }
     if !missing.isEmpty, !isQuiet {
       Terminal.tell("Repeating \(HumanFormat.count(UInt64(missing.count), "failure")) for the files and pages.\n")
     }

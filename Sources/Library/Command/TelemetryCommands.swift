@@ -9,14 +9,14 @@ import Foundation
 struct DashboardsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "dashboards", abstract: "Write Grafana dashboards, Prometheus rules and an Alertmanager example.",
-    discussion: "Files with the same names in the folder are replaced. docs/dashboards.md says how to use them.")
+    discussion: "Files with the same names in the directory are replaced. docs/how-to/dashboards.md says how to use them.")
 
-  @Option(help: ArgumentHelp("Write the files to this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Write the files to this directory.", valueName: "dir"))
   var out: String
 
   func run() throws {
     for (path, text) in MonitoringFiles.all(in: URL(fileURLWithPath: out).standardizedFileURL.path) {
-      try OutputFile.write(text.utf8, to: "\(out)/\(path)", makesFolder: true)
+      try OutputFile.write(text.utf8, to: "\(out)/\(path)", makesDirectory: true)
       try Terminal.print("\(out)/\(path)\n")
     }
   }
@@ -31,8 +31,8 @@ struct TracesCommand: ParsableCommand {
       violation. With filters, it prints the traces that have such a span, those with the longest first.
       """)
 
-  @Argument(help: "The folder of a run.", completion: .directory)
-  var folder: String
+  @Argument(help: "The directory of a run.", completion: .directory)
+  var directory: String
 
   @Option(help: "Filter by the trace ID, or its first digits.")
   var id: String?
@@ -54,13 +54,13 @@ struct TracesCommand: ParsableCommand {
   var limit: UInt16 = 5
 
   func run() throws {
-    let traces = try StoredTraces(of: folder)
+    let traces = try StoredTraces(of: directory)
     let attributes = attribute + (operation.map { ["operation.number=\($0)"] } ?? [])
     var found = id == nil && attributes.isEmpty && name == nil && !errors ? traces.violations : []
     if found.isEmpty { found = traces.find(id: id, attributes: attributes, name: name, errors: errors) }
     guard !found.isEmpty else {
       throw CommandError(
-        .badInput, "\(folder): \(traces.isEmpty ? "the run recorded no spans" : "no recorded span matches")")
+        .badInput, "\(directory): \(traces.isEmpty ? "the run recorded no spans" : "no recorded span matches")")
     }
     try Terminal.print(found.prefix(Int(limit)).map(traces.text).joined(separator: "\n"))
     if found.count > limit {

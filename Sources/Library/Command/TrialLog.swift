@@ -9,7 +9,7 @@ import FaultlineSearch
 import FaultlineSystem
 import Foundation
 
-/// The results of the runs of `crashes` or `hunt` in a folder: a file of JSON lines for each part.
+/// The results of the runs of `crashes` or `hunt` in a directory: a file of JSON lines for each part.
 final class TrialLog {
   struct Row: Codable {
     /// Rows with another one are about another scenario or program.
@@ -50,15 +50,15 @@ final class TrialLog {
   let identity: String
   private let path: String
   private let system: SystemUnderTest?
-  private let lock: FolderLock
+  private let lock: DirectoryLock
 
   /// - Parameter isFresh: whether the earlier results of this part are dropped.
-  init(in folder: String, _ shard: Shard, identity: String, of system: SystemUnderTest?, isFresh: Bool) throws {
+  init(in directory: String, _ shard: Shard, identity: String, of system: SystemUnderTest?, isFresh: Bool) throws {
     self.system = system
     self.identity = identity
-    path = Self.path(in: folder, part: shard.number, of: shard.count)
+    path = Self.path(in: directory, part: shard.number, of: shard.count)
     try OutputFile.prepare(path)
-    lock = try FolderLock("\(folder)/.lock-\(shard.number)-of-\(shard.count)", holder: "`hunt` or `crashes`")
+    lock = try DirectoryLock("\(directory)/.lock-\(shard.number)-of-\(shard.count)", holder: "`hunt` or `crashes`")
     try system?.record(FileAccessLog.take())
     var change: String?
     func read(_ path: String) -> [Row] {
@@ -72,12 +72,12 @@ final class TrialLog {
     }
     let earlier = isFresh ? [] : read(path)
     own = earlier.filter { $0.identity == identity }
-    let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
+    let names = ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).sorted()
     var all = earlier
-    for name in names where name.hasPrefix("trials-") && "\(folder)/\(name)" != path {
-      if !isFresh || name.hasSuffix("-of-\(shard.count).jsonl") { all += read("\(folder)/\(name)") }
+    for name in names where name.hasPrefix("trials-") && "\(directory)/\(name)" != path {
+      if !isFresh || name.hasSuffix("-of-\(shard.count).jsonl") { all += read("\(directory)/\(name)") }
     }
-    if let change, own.isEmpty { Terminal.tell("\(change), so earlier results in \(folder) no longer count.\n") }
+    if let change, own.isEmpty { Terminal.tell("\(change), so earlier results in \(directory) no longer count.\n") }
     for row in all where row.identity == identity { rows[row.trial] = row }
     let isOutdated = { [rows] (row: Row) in rows[row.trial] == nil && (row.failed ?? row.lesson?.kept) != nil }
     outdated = all.filter(isOutdated).grouped(by: \.trial).map { $0.elements[0] }
@@ -96,23 +96,23 @@ final class TrialLog {
   ///   - options: whatever else the trials depend on.
   static func identity(of run: RunResult, at path: String, options: String) -> String {
     var digest = run.digest
-    let folder = URL(fileURLWithPath: path).deletingLastPathComponent().path
-    digest.fold(bytes: Array((options + ScenarioWriter.brief(run.scenario, in: folder)).utf8))
+    let directory = URL(fileURLWithPath: path).deletingLastPathComponent().path
+    digest.fold(bytes: Array((options + ScenarioWriter.brief(run.scenario, in: directory)).utf8))
     // Nodes that are written in Swift are part of this executable.
     digest.fold(bytes: Array((Version.isExact ? Version.current : Version.build).utf8))
     return "\(digest)"
   }
 
   /// The number of results that a part has so far.
-  static func count(in folder: String, part: Int, of parts: Int, identity: String, system: SystemUnderTest?) -> Int
+  static func count(in directory: String, part: Int, of parts: Int, identity: String, system: SystemUnderTest?) -> Int
   {
-    read(path(in: folder, part: part, of: parts), identity: identity, of: system).rows.count {
+    read(path(in: directory, part: part, of: parts), identity: identity, of: system).rows.count {
       $0.identity == identity
     }
   }
 
-  private static func path(in folder: String, part: Int, of parts: Int) -> String {
-    "\(folder)/trials-\(part)-of-\(parts).jsonl"
+  private static func path(in directory: String, part: Int, of parts: Int) -> String {
+    "\(directory)/trials-\(part)-of-\(parts).jsonl"
   }
 
   /// Returns the rows of a file, and the reason if they are not valid for the present system.

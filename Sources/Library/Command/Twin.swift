@@ -108,7 +108,8 @@ enum Twin {
       }
       var common: [String] = []
       while true {
-        let (first, second) = (pair.0.nextLine(), pair.1.nextLine())
+        let first = pair.0.nextLine()
+        let second = pair.1.nextLine()
         guard first == second else {
           let lines = Self.differingText(from: (first, second), of: pair)
           return common.map { "    both  \($0.prefix(Self.mostCharacters))\n" }.joined() + Self.text(of: lines)
@@ -140,7 +141,8 @@ enum Twin {
 
   /// Long lines are cut to their beginning and the place where they differ.
   private static func text(of lines: (String?, String?)) -> String {
-    let (first, second) = (lines.0 ?? "the run is over", lines.1 ?? "the run is over")
+    let first = lines.0 ?? "the run is over"
+    let second = lines.1 ?? "the run is over"
     let common = zip(first, second).prefix { $0 == $1 }.count
     func cut(_ line: String) -> String {
       guard common > mostCharacters else { return String(line.prefix(2 * mostCharacters)) }

@@ -14,7 +14,7 @@ import FaultlineWorkloads
 /// }
 /// ```
 ///
-/// A scenario can then have each `workload` whose functions the client has; see `docs/workloads.md`. Clients have hosts of
+/// A scenario can then have each `workload` whose functions the client has; see `docs/reference/workloads.md`. Clients have hosts of
 /// their own, and send each request once, to one node after another.
 public struct Client<Message: Sendable>: Sendable {
   let functions: [Function]

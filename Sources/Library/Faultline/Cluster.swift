@@ -87,7 +87,7 @@ public final class Cluster<N: Sendable> {
       window: (.zero + Nanoseconds(start))..<(.zero + Nanoseconds(stop)))
   }
 
-  /// Changes a setting of the scenario, such as `set("network.latency", "1ms..20ms")`. `docs/scenarios.md` lists them.
+  /// Changes a setting of the scenario, such as `set("network.latency", "1ms..20ms")`. `docs/reference/scenarios.md` lists them.
   public func set(_ key: String, _ value: String) { settings.append((key, value)) }
 
   // MARK: What must hold

@@ -1,5 +1,5 @@
 /// A fault that is injected into a cluster. The common ones have functions here. Every other one can be written as in a
-/// scenario file, such as `"slow: {nodes: n2, each: 1ms..3ms}"`; see `docs/scenarios.md`.
+/// scenario file, such as `"slow: {nodes: n2, each: 1ms..3ms}"`; see `docs/reference/scenarios.md`.
 public struct Fault: ExpressibleByStringLiteral, Sendable, CustomStringConvertible {
   /// The fault as in a scenario file.
   public let description: String

@@ -4,11 +4,11 @@ import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
-/// The `output.log` of a run that has not ended. The name of the run's folder depends on its digest, so the file grows in
+/// The `output.log` of a run that has not ended. The name of the run's directory depends on its digest, so the file grows in
 /// `<root>/<scenario>/<seed>-unfinished/`. It stays there if the run is interrupted.
 package final class GrowingOutput {
   package let path: String
-  private let folder: String
+  private let directory: String
   private let file: FileHandle
   private let processes: [String]
 
@@ -17,25 +17,25 @@ package final class GrowingOutput {
   {
     let usual = "\(store.root)/\(scenario)/\(seed)-unfinished"
     // Another process may be running the same seed.
-    var folder = usual
-    var opened = try? Self.open(in: folder)
+    var directory = usual
+    var opened = try? Self.open(in: directory)
     if opened == nil {
-      folder += "-\(getpid())"
-      do { opened = try Self.open(in: folder) } catch {
-        throw RunStore.WriteError(path: folder, reason: "cannot write there: \(error)")
+      directory += "-\(getpid())"
+      do { opened = try Self.open(in: directory) } catch {
+        throw RunStore.WriteError(path: directory, reason: "cannot write there: \(error)")
       }
     }
-    guard let file = opened else { throw RunStore.WriteError(path: folder, reason: "cannot lock the output file") }
-    self.folder = folder
+    guard let file = opened else { throw RunStore.WriteError(path: directory, reason: "cannot lock the output file") }
+    self.directory = directory
     self.file = file
     self.processes = processes
-    path = "\(folder)/\(OutputLog.name)"
+    path = "\(directory)/\(OutputLog.name)"
   }
 
   /// Returns nil if the file is in use.
-  private static func open(in folder: String) throws(ConfinedPath.Failure) -> FileHandle? {
-    try ConfinedPath(folder).createDirectory()
-    let file = try ConfinedPath("\(folder)/\(OutputLog.name)").open(O_WRONLY | O_CREAT)
+  private static func open(in directory: String) throws(ConfinedPath.Failure) -> FileHandle? {
+    try ConfinedPath(directory).createDirectory()
+    let file = try ConfinedPath("\(directory)/\(OutputLog.name)").open(O_WRONLY | O_CREAT)
     let descriptor = file.fileDescriptor
     return lockf(descriptor, F_TLOCK, 0) == 0 && ftruncate(descriptor, 0) == 0 ? file : nil
   }
@@ -48,6 +48,6 @@ package final class GrowingOutput {
   /// Called when the run has ended.
   package func remove() {
     unlink(path)
-    rmdir(folder)
+    rmdir(directory)
   }
 }

@@ -62,7 +62,8 @@ struct GuestNode<N: Node>: HostedNode {
     switch input {
     case .started(let disk):
       context.recover(disk)
-      (node, hasStarted) = (make(id), true)
+      node = make(id)
+      hasStarted = true
       node.start(&context)
       context.disk = nil
     case .message(let message, let sender):

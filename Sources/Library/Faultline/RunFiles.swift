@@ -9,7 +9,7 @@ import FaultlineWorld
 import Foundation
 
 extension RunStore {
-  /// Stores all files of a run that has just ended, and returns their folder.
+  /// Stores all files of a run that has just ended, and returns their directory.
   ///
   /// - Parameters:
   ///   - draws: whether the files include a page.
@@ -51,7 +51,9 @@ extension RunResult {
 extension RunStore.File {
   /// All files of a run, except its page.
   package static func all(_ result: RunResult, _ summary: RunSummary) -> [RunStore.File] {
-    let (scenario, recording, telemetry) = (result.scenario, result.recording, result.telemetry)
+    let scenario = result.scenario
+    let recording = result.recording
+    let telemetry = result.telemetry
     let explanation = result.explanation.map {
       [
         RunStore.File("linearizability.json", LinearizabilityJSON.file($0)),
@@ -87,10 +89,10 @@ extension RunStore.File {
 package enum DrawnRun {
   package static let name = "report.html"
 
-  /// The path that a report of failures links to: the page in a run's folder, or the folder if it has no page.
-  package static func attachment(in folder: String) -> String {
-    let page = "\(folder)/\(name)"
-    return FileManager.default.fileExists(atPath: page) ? page : folder
+  /// The path that a report of failures links to: the page in a run's directory, or the directory if it has no page.
+  package static func attachment(in directory: String) -> String {
+    let page = "\(directory)/\(name)"
+    return FileManager.default.fileExists(atPath: page) ? page : directory
   }
 
   /// Draws the page of a run that has just ended. It repeats the run, unless that has recorded its trace.

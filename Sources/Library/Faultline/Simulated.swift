@@ -70,7 +70,8 @@ public final class Simulated: Sendable {
 
   /// The first event that differs between two runs with a log, as the user sees it; nil if there is none.
   public func firstDifference(from other: Simulated) -> String? {
-    let (mine, others) = (log.withLock { $0 }, other.log.withLock { $0 })
+    let mine = log.withLock { $0 }
+    let others = other.log.withLock { $0 }
     guard let place = (0..<max(mine.count, others.count)).first(where: { mine[at: $0] != others[at: $0] }) else {
       return nil
     }
@@ -78,13 +79,13 @@ public final class Simulated: Sendable {
       "   first  \(mine[at: place] ?? "the run is over\n")  second  \(others[at: place] ?? "the run is over\n")"
   }
 
-  /// Writes the files of the last run, with its page, to a folder in `folder`.
+  /// Writes the files of the last run, with its page, to a directory in `directory`.
   ///
   /// - Parameters:
   ///   - replay: the command that repeats the run.
   ///   - failure: what the test has found after the run, which the page then shows.
   /// - Returns: the path of the page; nil if nothing ran.
-  public func keep(in folder: String, replay: String, failure: String? = nil) throws -> String? {
+  public func keep(in directory: String, replay: String, failure: String? = nil) throws -> String? {
     guard let result = results.withLock({ $0.last }) else { return nil }
     var summary = result.summary(version: Version.current, replay: replay)
     if let failure, summary.verdict != .violation {
@@ -94,7 +95,7 @@ public final class Simulated: Sendable {
       ]
     }
     // The scenario alone does not have the requests and the rules of the test, so that no command could repeat the run.
-    let kept = try RunStore(root: folder).keep(
+    let kept = try RunStore(root: directory).keep(
       result, summary, draws: result.events <= Run.mostDrawnEvents, omitting: ["scenario.yaml", TapeFile.name])
     return DrawnRun.attachment(in: kept)
   }

@@ -65,7 +65,8 @@ package struct ValueEncoder: Encoder {
   }
 
   /// The identities of common lists. Looking up a generic type takes longer than writing a number.
-  private static let (integerList, byteList) = (ObjectIdentifier([Int].self), ObjectIdentifier([UInt8].self))
+  private static let integerList = ObjectIdentifier([Int].self)
+  private static let byteList = ObjectIdentifier([UInt8].self)
 
   /// Most values are numbers, texts, and lists of numbers. They are written here, because `Codable` calls several functions
   /// for each element, and casts are slow even if they succeed.

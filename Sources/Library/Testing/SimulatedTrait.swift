@@ -149,7 +149,8 @@ private struct Attempt: Sendable {
       try? await run.run { try await silence.provideScope(for: test, testCase: testCase, performing: function) }
       return run
     }
-    let (first, second) = (await perform(keepsLog: false), await perform(keepsLog: false))
+    let first = await perform(keepsLog: false)
+    let second = await perform(keepsLog: false)
     guard !first.isEqual(to: second) else { return }
     let difference = await perform(keepsLog: true).firstDifference(from: await perform(keepsLog: true))
     Issue.record(

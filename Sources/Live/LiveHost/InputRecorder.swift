@@ -22,11 +22,11 @@ package final class InputRecorder: StepRecorder, @unchecked Sendable {
   package private(set) var digest: UInt64 = 0
 
   package init(
-    _ header: InputRecording.Header, folder: String, name: String, incarnation: UInt64, limit: Int,
+    _ header: InputRecording.Header, directory: String, name: String, incarnation: UInt64, limit: Int,
     ended: @escaping @Sendable (_ reason: String) -> Void
   ) throws(StorageError) {
     let name = name + String(format: "-%06ld", Int(incarnation)) + InputRecording.suffix
-    file = try File(Folder(creating: folder)[name], O_WRONLY | O_CREAT | O_EXCL)
+    file = try File(Directory(creating: directory)[name], O_WRONLY | O_CREAT | O_EXCL)
     (encoder, room, self.ended) = (InputRecording.Encoder(header), limit, ended)
   }
 

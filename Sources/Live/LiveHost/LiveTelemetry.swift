@@ -43,7 +43,8 @@ package final class LiveTelemetry: Sendable {
 
   /// - Parameter sampler: nil to record no spans.
   package init(process: Int, names: [String], sampler: Sampler?) {
-    (self.process, self.sampler) = (process, sampler)
+    self.process = process
+    self.sampler = sampler
     state = Mutex(State(metrics: MetricRegistry(TelemetrySettings(), names: names)))
   }
 

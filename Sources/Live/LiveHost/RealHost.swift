@@ -69,7 +69,10 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     _ program: P, seed: UInt64, disk: DataDirectory<P.Record>? = nil, recorder: (any StepRecorder<P>)? = nil,
     telemetry: LiveTelemetry? = nil, takeWork: @escaping (inout P) -> BackgroundWork<P>? = { _ in nil }
   ) {
-    (self.program, self.disk, self.recorder, self.telemetry) = (program, disk, recorder, telemetry)
+    self.program = program
+    self.disk = disk
+    self.recorder = recorder
+    self.telemetry = telemetry
     choices = Choices(seed: seed)
     self.takeWork = takeWork
   }

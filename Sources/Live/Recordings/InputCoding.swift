@@ -59,7 +59,9 @@ extension WireWriter {
 
 extension WireReader {
   mutating func input() throws(WireError) -> Input<RaftKV> {
-    let (start, kind, number) = (position, try byte(), try word64())
+    let start = position
+    let kind = try byte()
+    let number = try word64()
     let peer = Endpoint(NodeID(UInt32(truncatingIfNeeded: number)))
     switch kind {
     case 0, 1:

@@ -22,7 +22,11 @@ package struct InputRecording: Sendable {
     let raft: String?
 
     package init(version: String, cluster: String, nodes: [String], process: Int, seed: UInt64, _ program: RaftKV) {
-      (self.version, self.cluster, self.nodes, self.process, self.seed) = (version, cluster, nodes, process, seed)
+      self.version = version
+      self.cluster = cluster
+      self.nodes = nodes
+      self.process = process
+      self.seed = seed
       raft = program.section.map(RaftSettings.keys(nodes).format.write)
     }
   }
@@ -74,14 +78,17 @@ package struct InputRecording: Sendable {
 
   /// The part of a file that consists of whole blocks. Another file can be appended to it.
   package static func wholeBlocks(of bytes: [UInt8]) -> ArraySlice<UInt8> {
-    var (reader, end) = (WireReader(bytes), 0)
+    var reader = WireReader(bytes)
+    var end = 0
     while (try? reader.string()) != nil { end = reader.position }
     return bytes[..<end]
   }
 
   /// Reads all recordings of a file that have at least one step.
   package static func read(_ bytes: [UInt8], file: String) throws(ScenarioError) -> [InputRecording] {
-    var (recordings, blocks, position) = ([InputRecording](), WireReader(bytes), 0)
+    var recordings = [InputRecording]()
+    var blocks = WireReader(bytes)
+    var position = 0
     do {
       while let block = try? blocks.string() {
         if recordings.isEmpty || block.starts(with: "FLIH".utf8) {

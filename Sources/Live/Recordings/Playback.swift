@@ -54,7 +54,8 @@ package struct Playback {
     let earliest = recordings.map(\.steps[0].wall).min() ?? .zero
     var previousEnd: [Int: Instant] = [:]
     for (place, recording) in recordings.enumerated() {
-      let (process, first) = (recording.header.process, recording.steps[0])
+      let process = recording.header.process
+      let first = recording.steps[0]
       let start = max(
         timeline.map { first.monotonic - Nanoseconds($0.origin) } ?? .zero + (first.wall - earliest),
         previousEnd[process] ?? .zero)
@@ -96,7 +97,8 @@ package struct Playback {
       case .change(let kind, let process):
         if plan.names.indices.contains(process) { cluster.set(process, isPaused: kind == .stopped) }
       case .step(let place, let number):
-        let (header, step) = (recordings[place].header, recordings[place].steps[number])
+        let header = recordings[place].header
+        let step = recordings[place].steps[number]
         if number == 0 { cluster.load(try program(header, plan), into: header.process) }
         var context = StepContext(
           monotonic: step.monotonic, wall: step.wall, telemetry: plan.telemetry != .off,

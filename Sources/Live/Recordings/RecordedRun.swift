@@ -19,20 +19,22 @@ package struct RecordedRun: Sendable {
   private let timeline: ProcessTimeline
 
   package init(_ scenario: Scenario, inputs: [UInt8], _ timeline: ProcessTimeline) {
-    (self.scenario, self.inputs, self.timeline) = (scenario, inputs, timeline)
+    self.scenario = scenario
+    self.inputs = inputs
+    self.timeline = timeline
   }
 
-  /// - Returns: nil if the folder is not that of a live run.
-  package init?(folder: String) throws {
-    guard let file = try? RunFolder.file(Self.timelineName, of: folder) else { return nil }
+  /// - Returns: nil if the directory is not that of a live run.
+  package init?(directory: String) throws {
+    guard let file = try? RunDirectory.file(Self.timelineName, of: directory) else { return nil }
     guard let timeline = try? JSONDecoder().decode(ProcessTimeline.self, from: Data(file.bytes)),
       timeline.origin >= 0
     else {
       throw ScenarioError(at: Place(file: file.path), "the file is damaged; expected it as the run left it")
     }
     self.init(
-      try ScenarioReader.read(path: folder + "/scenario.yaml"),
-      inputs: try RunFolder.file(Self.inputsName, of: folder).bytes, timeline)
+      try ScenarioReader.read(path: directory + "/scenario.yaml"),
+      inputs: try RunDirectory.file(Self.inputsName, of: directory).bytes, timeline)
   }
 
   /// The files that take the place of a simulated run's tape.
@@ -74,7 +76,7 @@ package struct RecordedNodes {
 
   package let recordings: [InputRecording]
 
-  /// - Parameter path: a recording, or a folder with recordings.
+  /// - Parameter path: a recording, or a directory with recordings.
   /// - Returns: nil if it is neither.
   package init?(path: String) throws {
     let names = try? FileManager.default.contentsOfDirectory(atPath: path)
@@ -102,7 +104,8 @@ package struct RecordedNodes {
       "What live nodes have recorded. Invariants and linearizability are not checked, and it is not known whether messages to processes without a recording arrived."
     scenario.cluster.nodes = recordings.map(\.header.nodes).max { $0.count < $1.count } ?? []
     scenario.duration = playback.end - .zero + .milliseconds(1)
-    let (run, nodes) = (Run(scenario), scenario.cluster.nodes)
+    let run = Run(scenario)
+    let nodes = scenario.cluster.nodes
     let programs = (0...nodes.count).map {
       RaftKV(client: NodeID(UInt32($0)), settings: RaftKVSettings(servers: nodes.count))
     }

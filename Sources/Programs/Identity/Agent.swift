@@ -59,7 +59,9 @@ struct Agent {
   var healing: Healing?
 
   init(_ id: NodeID, _ deployment: Deployment, firstReplies: [Reply]) {
-    (self.id, self.deployment, self.firstReplies) = (id, deployment, firstReplies)
+    self.id = id
+    self.deployment = deployment
+    self.firstReplies = firstReplies
     held = Holdings(roots: deployment.firstRoots.roots, sequence: deployment.firstRoots.sequence)
     if deployment.settings.hasLoop { healing = Healing(loop: StandardLoop(id: id, settings: deployment.loop)) }
   }
@@ -116,9 +118,11 @@ struct Agent {
   // MARK: Calls
 
   private mutating func callOrWait(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
-    let (now, wall) = (context.monotonic, context.wall.unixTime)
+    let now = context.monotonic
+    let wall = context.wall.unixTime
     if held.own == nil { beginAttestation(&context) }
-    let (own, workload) = (held.own?.renewAt ?? 0, held.entry == nil ? .max : held.workload?.renewAt ?? 0)
+    let own = held.own?.renewAt ?? 0
+    let workload = held.entry == nil ? .max : held.workload?.renewAt ?? 0
     // The workload waits from now on, even if a pause or another call comes first.
     if wall >= workload {
       if renewingSince == nil, context.telemetry { effects.report(.start(SpanKey(.renewal))) }
@@ -185,7 +189,8 @@ struct Agent {
       if attests { attestationKey = nil } else { isRevoked = true }
       fail("denied", next: server, &context, &effects)
     case .ok:
-      (self.call, isRevoked) = (nil, false)
+      self.call = nil
+      isRevoked = false
       // A server whose clock is before its root's validity attests an agent and then refuses its SVID, again and again.
       if !attests { (lastFailure, failures) = (nil, 0) }
       syncAt = context.monotonic + deployment.settings.syncInterval
@@ -201,7 +206,8 @@ struct Agent {
   private mutating func store(
     _ reply: Reply, isForWorkload: Bool, _ context: inout StepContext, _ effects: inout Effects<Spire>
   ) {
-    let (before, wall) = (held, context.wall.unixTime)
+    let before = held
+    let wall = context.wall.unixTime
     if reply.sequence > held.sequence { (held.roots, held.sequence) = (reply.roots, reply.sequence) }
     if reply.entry != held.entry || held.workload.map({ !held.roots.contains($0.svid.root) }) == true {
       held.workload?.renewAt = 0

@@ -56,7 +56,8 @@ struct AuthenticatedLinks: MeasuredCompanion {
         sender >> 32 &+ receiver & 0xFFFF_FFFF &+ attackChanges &+ UInt64(simulation.checker.changes.count)
       if sessions[link].version != version || !sessions[link].holds.contains(time) {
         sessions[link] = decide(from: from, to: to, link: link, time: time, at: now)
-        (sessions[link].version, isChanged) = (version, true)
+        sessions[link].version = version
+        isChanged = true
       }
     } else if !sessions[link].holds.contains(time) {
       // The message of a host that has crashed meanwhile needs a decision from before.

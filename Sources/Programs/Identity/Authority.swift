@@ -35,7 +35,8 @@ struct Authority {
       }
       return reply.entry.map { issue(call, index, lasting: Int64($0)) } ?? reply
     case .report:
-      let (reply, owner) = (sync(call), deployment.agentIDs[Int(call.detail ?? 0)])
+      let reply = sync(call)
+      let owner = deployment.agentIDs[Int(call.detail ?? 0)]
       // The host of a stolen key may have lost its other keys too.
       if reply.outcome == .ok, registry.isGood(serial: call.value, holder: owner) {
         carryOut(Call(kind: .evict, host: UInt32(call.detail ?? 0), time: call.time), index)

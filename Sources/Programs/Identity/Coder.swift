@@ -33,7 +33,8 @@ struct Coder {
 
 extension Coded {
   var words: [UInt64] {
-    var (value, coder) = (self, Coder())
+    var value = self
+    var coder = Coder()
     coder.words.reserveCapacity(32)
     value.code(&coder)
     return coder.words
@@ -43,7 +44,8 @@ extension Coded {
 
   /// Reads all that is left in `reader`.
   static func decode(from reader: inout WireReader) throws(WireError) -> Self {
-    var (value, coder) = (blank, Coder(reader: reader))
+    var value = blank
+    var coder = Coder(reader: reader)
     value.code(&coder)
     reader = coder.reader ?? reader
     guard !coder.hasFailed else { throw WireError(position: reader.position, expected: "a field of a message") }

@@ -44,7 +44,8 @@ struct LinkChecker {
     _ truth: IssuanceChecker,
     at now: Instant
   ) -> Verdict {
-    let (sender, revocation) = (contact.peer, shown.svid.flatMap(truth.revocation))
+    let sender = contact.peer
+    let revocation = shown.svid.flatMap(truth.revocation)
     let isLegitimate = attackedSince == nil && revocation == nil
     if let refusal = contact.refusal, isLegitimate, !truth.isExcluded(sender.rawValue) {
       reasons["\(refusal.label)", default: 0] += 1

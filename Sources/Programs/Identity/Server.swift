@@ -98,7 +98,8 @@ struct Server {
 
   /// If the proposal fails, the agent's timeout or the next check repeats it.
   private mutating func propose(_ call: Call, _ context: inout StepContext) {
-    var (call, writer) = (call, WireWriter())
+    var call = call
+    var writer = WireWriter()
     call.time = context.wall.unixTime
     call.encode(into: &writer)
     _ = raft.propose(writer.bytes, &host.actions)

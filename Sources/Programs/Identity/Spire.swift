@@ -22,7 +22,8 @@ final class Deployment: Sendable {
   let selectors = [WorkloadSelector(type: "unix", value: "uid:1000")]
 
   init(_ settings: IdentitySettings, agents: Int) {
-    (self.settings, self.agents) = (settings, agents)
+    self.settings = settings
+    self.agents = agents
     servers = (0..<settings.servers).map { NodeID(UInt32(agents + $0)) }
     responders = (0..<settings.responders).map { NodeID(UInt32(agents + settings.servers + $0)) }
     agentIDs = (0..<agents).map { try! settings.attestation.agentID("\($0)", in: Self.trustDomain) }

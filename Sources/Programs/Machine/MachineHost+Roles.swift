@@ -38,8 +38,8 @@ extension MachineHost {
     var command = command
     let path = command.environment["PATH"] ?? ""
     command.words[0] = image?.program(command.words[0], searching: path, in: virtual?.root) ?? command.words[0]
-    if case .shared(let run) = kind { command.environment["TMPDIR"] = run.temporaryFolder(for: name) }
-    if case .realTime(let run, _) = kind { command.environment["TMPDIR"] = run.temporaryFolder(for: name) }
+    if case .shared(let run) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
+    if case .realTime(let run, _) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
     var digest = Digest()
     digest.fold(seed, number)
     runAt = clock

@@ -16,8 +16,8 @@ final class MachineHost: @unchecked Sendable {
     /// A machine with its own files, user and network. The files depend on the program.
     case isolated((ServerSettings.Program) throws -> MachineImage)
     /// Processes that share the files and the network of the real machine.
-    case shared(RunFolder)
-    case realTime(RunFolder, RealTimeMachine.Start)
+    case shared(RunDirectory)
+    case realTime(RunDirectory, RealTimeMachine.Start)
     /// The role is simulated, and starts no process.
     case simulated
   }
@@ -42,7 +42,7 @@ final class MachineHost: @unchecked Sendable {
   /// As in `Scenario`.
   var allowedLosses: Set<String>?
   /// Where the disk is copied at each crash; nil if it is not.
-  var crashFolder: String?
+  var crashDirectory: String?
   /// The stacks of the processes that have crashed since then.
   var crashStacks = ""
   /// An empty model of the disk; nil if no fault needs one.
@@ -77,7 +77,9 @@ final class MachineHost: @unchecked Sendable {
   private(set) var hasEverBeenSetUp = false
   /// Whether its command has ever listened or been healthy, whether it has done its work, and whether it has said that a test template
   /// can begin.
-  var (hasServed, hasFinished, hasAnnouncedSetup) = (false, false, false)
+  var hasServed = false
+  var hasFinished = false
+  var hasAnnouncedSetup = false
   private(set) var hasLostPower = false
   /// The `files` of the scenario as they were last written to the disk.
   var writtenFiles: [String: String] = [:]
@@ -150,26 +152,28 @@ final class MachineHost: @unchecked Sendable {
       }
       if let digest = image.container?.image?.digest { try log("(the image is sha256:\(digest))") }
     case .shared(let run):
-      let folder = run.folder(for: name)
-      machine = try VirtualMachine(folder: folder.path, limits: limits, observer, logsCalls: logsCalls)
-      observer.disk = HostedDisk(folder, model: fileSystem)
+      let directory = run.directory(for: name)
+      machine = try VirtualMachine(directory: directory.path, limits: limits, observer, logsCalls: logsCalls)
+      observer.disk = HostedDisk(directory, model: fileSystem)
     case .realTime(let run, let start):
-      machine = RealTimeMachine(folder: run.folder(for: name).path, since: start)
+      machine = RealTimeMachine(directory: run.directory(for: name).path, since: start)
     case .simulated: break
     }
     virtual = machine as? VirtualMachine
   }
 
-  private func start(_ recovered: Recovered<FolderRecord>) throws {
+  private func start(_ recovered: Recovered<DirectoryRecord>) throws {
     precondition(role == nil, "an incarnation ends before the next one starts")
     update(to: faults)
     if recovered.isNewDisk { disk?.wipe() }
     if !hasPower || recovered.isNewDisk, let image, let root = virtual?.root {
-      image.emptyTemporaryFolders(in: root)
+      image.emptyTemporaryDirectories(in: root)
     }
     if recovered.isNewDisk { (isSetUp, isDamaged) = (false, false) }
     hasPower = true
-    (diskErrorAt, lastError, jobs) = (nil, nil, 0)
+    diskErrorAt = nil
+    lastError = nil
+    jobs = 0
     recentOutput = RecentOutput()
     network.refusal = nil
     for (damage, seed, fault) in exchange(&damages, with: []) {
@@ -234,8 +238,8 @@ final class MachineHost: @unchecked Sendable {
   }
 
   private func copyDisk(as name: String) {
-    // The dump at the end writes to the same folder, and reports the error.
-    if let crashFolder { try? disk?.folder.copy(to: "\(crashFolder)/\(name)") }
+    // The dump at the end writes to the same directory, and reports the error.
+    if let crashDirectory { try? disk?.directory.copy(to: "\(crashDirectory)/\(name)") }
   }
 
   private func takePackets() -> [(message: MachineMessage, to: Endpoint)] {
@@ -365,7 +369,7 @@ final class MachineHost: @unchecked Sendable {
         }
         for line in virtual?.takeAssertions() ?? [] { try take(statement: line) }
         for token in disk?.takeSyncs(of: turn) ?? [] {
-          effects.append(.replace(FileID(0), with: FolderRecord()))
+          effects.append(.replace(FileID(0), with: DirectoryRecord()))
           effects.append(.sync(token, directory: true))
         }
         try advance()

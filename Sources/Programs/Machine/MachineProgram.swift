@@ -13,7 +13,7 @@ import FaultlineWorld
 /// UDP, or a node, a client or a service of Maelstrom's protocol.
 package struct MachineProgram: Program {
   package typealias Message = MachineMessage
-  package typealias Record = FolderRecord
+  package typealias Record = DirectoryRecord
   package typealias Requests = Generator
 
   package static let tags = [Tag("leader", bit: 0), Tag("follower", bit: 1)]
@@ -85,7 +85,7 @@ extension Scenario {
 }
 
 /// Stands for what a real process syncs on the simulated disk, which decides how long that takes and whether it fails.
-package struct FolderRecord: StoredRecord {
+package struct DirectoryRecord: StoredRecord {
   package var storedSize: Int { 16 }
   package func fold(into digest: inout Digest) {}
 }
@@ -182,7 +182,8 @@ extension FaultPlace {
 
 /// The names and addresses of the hosts of a run. Nodes have the addresses from 10.0.0.1 on, and clients from 10.1.0.1 on.
 struct MachineCluster: Sendable {
-  private static let (firstNode, firstClient) = (0x0A00_0001, 0x0A01_0001)
+  private static let firstNode = 0x0A00_0001
+  private static let firstClient = 0x0A01_0001
 
   /// The nodes, and then the clients.
   let names: [String]
@@ -191,7 +192,8 @@ struct MachineCluster: Sendable {
 
   /// - Parameter fixed: the addresses that the scenario has chosen, by host.
   init(names: [String], nodes: Int, fixed: [Int: UInt32] = [:]) {
-    (self.names, self.nodes) = (names, nodes)
+    self.names = names
+    self.nodes = nodes
     for host in names.indices {
       var usual = UInt32(host < nodes ? Self.firstNode + host : Self.firstClient + host - nodes)
       while fixed.values.contains(usual) { usual += 256 }

@@ -78,7 +78,7 @@ extension HealingSettings {
           ).otherwise("based on earlier latencies")
         })
       Key("detector", \.loop.detector, .word, "`threshold`, or in addition a control chart: `ewma` or `cusum`.")
-        .page("healing.md#detectors")
+        .page("reference/healing.md#detectors")
       Key(
         "policy", .policy,
         "How remedies are chosen: `none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, or by a program of your own.",
@@ -87,7 +87,7 @@ extension HealingSettings {
           healing.loop.policy = value.policy
           healing.command = value.command
         }
-      ).page("policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
+      ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
       Key(
         "thinking_time", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
         "The virtual time that each answer of a policy takes. `none` and `rules` take none.")
@@ -99,12 +99,12 @@ extension HealingSettings {
         "arrangement", \.loop.arrangement, .word,
         "Where the control loops run: `node`, `region`, `hierarchy` or `central`."
       )
-      .page("healing.md#arrangements")
+      .page("reference/healing.md#arrangements")
       Key(
         "region_size", \.regionSize, .integer(1...10_000), "A region is this many nodes with consecutive numbers.")
-      Key("limit", \.loop.limit, limit.format.orNothing("none"), limit.explanation).page("healing.md#restraint")
+      Key("limit", \.loop.limit, limit.format.orNothing("none"), limit.explanation).page("reference/healing.md#restraint")
         .otherwise("`none`").listing(limit)
-      Key("storm", \.loop.storm, storm.format.orNothing("none"), storm.explanation).page("healing.md#restraint")
+      Key("storm", \.loop.storm, storm.format.orNothing("none"), storm.explanation).page("reference/healing.md#restraint")
         .otherwise("`none`").listing(storm)
       Key("remedies", \.loop.remedies, .remedies, "The remedies that nodes may use.").otherwise("all")
       Key("cooldown", \.loop.cooldown, time, "The minimum time before a remedy is repeated on the same node.")

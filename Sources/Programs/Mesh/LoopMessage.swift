@@ -52,9 +52,11 @@ extension LoopMessage {
     let kind = try reader.byte()
     if kind == 5 { return .status(try reader.status()) }
     if kind == 6 { return .directive(try reader.directive()) }
-    let (incident, number) = (Incident.ID(try reader.word32()), try reader.byte())
+    let incident = Incident.ID(try reader.word32())
+    let number = try reader.byte()
     guard kind == 3 else {
-      let (time, value) = (try reader.time(), try reader.word32())
+      let time = try reader.time()
+      let value = try reader.word32()
       let advice: Advice? =
         switch kind {
         case 0: UInt8(exactly: value).flatMap(Remedy.init).map(Advice.act)
@@ -190,7 +192,8 @@ extension WireReader {
   }
 
   private mutating func action() throws(WireError) -> Directive.Action {
-    let (ticket, attempt) = (Ticket(try word32()), try byte())
+    let ticket = Ticket(try word32())
+    let attempt = try byte()
     let remedy: Remedy = try value(expected: "a remedy of a mesh")
     guard RemedySet.all.contains(remedy) else {
       throw WireError(position: position - 1, expected: "a remedy of a mesh")

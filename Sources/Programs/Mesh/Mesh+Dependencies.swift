@@ -46,7 +46,8 @@ extension Mesh {
   private mutating func call(
     _ target: Dependencies.Target, for job: Dependencies.Job?, at now: Instant, _ effects: inout Effects<Mesh>
   ) {
-    let (number, timeout) = (dependencies!.value.nextCall, dependencies!.value.settings.timeout)
+    let number = dependencies!.value.nextCall
+    let timeout = dependencies!.value.settings.timeout
     dependencies!.value.nextCall += 1
     dependencies!.value.calls.append(
       Dependencies.Call(number: number, target: target, due: now + timeout, job: job))

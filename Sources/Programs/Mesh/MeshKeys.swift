@@ -15,7 +15,7 @@ extension MeshSettings {
           mesh.shape = value.shape
           mesh.shapeFile = value.file
         }
-      ).page("mesh.md#shapes")
+      ).page("reference/mesh.md#shapes")
       Key(
         "routes", \.weighsLatency, .word(["latency": true, "cost": false]),
         "What routes minimize: the `latency` that `network` gives to the links, if they differ in it, or their `cost` in `topology`."
@@ -43,7 +43,7 @@ extension MeshSettings {
       Key(
         "suspicion_formula", \.membership.suspicionFormula, .word,
         "For n nodes and a `suspicion` of m, `swim` is m × ⌈log₂(n + 1)⌉ periods. `memberlist` falls from six times m × max(1, log₁₀ n) periods to once that, as m − 2 other nodes confirm the suspicion."
-      ).page("mesh.md#failure-detectors")
+      ).page("reference/mesh.md#failure-detectors")
       Key(
         "local_health", \.membership.localHealthLimit, .integer(0...100),
         "Lifeguard's local health: a node whose own probes fail stretches its period and its timeout by a factor of up to 1 + this."
@@ -77,13 +77,13 @@ extension MeshSettings {
       Key(
         "traffic", \.traffic, TrafficShape.list,
         "How the rate varies: a list of `daily`, `ramp`, `burst`, `random` and `trace`, whose factors are multiplied."
-      ).written { !$0.traffic.isEmpty }.otherwise("constant").page("mesh.md#traffic")
+      ).written { !$0.traffic.isEmpty }.otherwise("constant").page("reference/mesh.md#traffic")
       Key(
         "keys", \.keys, .keys,
         "The number of keys, or their distribution, such as `{zipf: {count: 1000, exponent: 0.99}}`.")
       Key("timeout", \.timeout, .positiveDuration, "How long an attempt of a request waits for its answer.")
       Key("retry", \.retry, RetrySettings.keys.format, RetrySettings.keys.explanation).otherwise("one attempt")
-        .listing(RetrySettings.keys).page("mesh.md#retries")
+        .listing(RetrySettings.keys).page("reference/mesh.md#retries")
       Key("work", \.work, .distribution, "The processor time that a request takes on the node that owns its key.")
       Key(
         "memory", \.memory, .size(0...1_000_000_000_000),
@@ -96,11 +96,11 @@ extension MeshSettings {
       Key(
         "dependencies", \.dependencies, DependencySettings.keys(nodes).format,
         "What the owner of a key needs to serve a request. Only with `work`."
-      ).page("mesh.md#dependencies").otherwise("none").listing(DependencySettings.keys(nodes))
+      ).page("reference/mesh.md#dependencies").otherwise("none").listing(DependencySettings.keys(nodes))
       Key(
         "healing", \.healing, healing(nodes),
         "Whether nodes repair the faults that they find: `off`, `on`, or a map of settings."
-      ).page("healing.md").otherwise("`off`").listing(HealingSettings.keys(nodes))
+      ).page("reference/healing.md").otherwise("`off`").listing(HealingSettings.keys(nodes))
     } check: { mesh, fields throws(ScenarioError) in
       try mesh.check(fields, nodes: nodes.count)
     }
@@ -112,7 +112,8 @@ extension MeshSettings {
       throw ScenarioError(
         at: fields.optional("topology")?.value.place ?? fields.place, "cluster.mesh.topology: \(error)")
     }
-    let (period, timeout) = (fields.optional("period"), fields.optional("probe_timeout"))
+    let period = fields.optional("period")
+    let timeout = fields.optional("probe_timeout")
     if timeout == nil { membership.probeTimeout = min(membership.probeTimeout, membership.period / 5) }
     guard membership.probeTimeout < membership.period else {
       throw ScenarioError(

@@ -99,7 +99,8 @@ public struct MeshPacket: Hashable, Sendable {
       guard form <= 2 else { throw WireError(position: reader.position - 1, expected: "0, 1 or 2") }
       content = form == 2 ? .loop(try .decode(of: source, from: &reader)) : .call(isAnswer: form == 1)
     case 15:
-      let (form, number) = (try reader.byte(), try reader.word64())
+      let form = try reader.byte()
+      let number = try reader.word64()
       let forms: [DependencyMessage] = [
         .call(number), .result(number), .failed(RequestID(number)), .degraded(RequestID(number)),
       ]

@@ -72,7 +72,9 @@ extension Mesh {
       effects.report(.start(span(phase), parent: .key(cycleSpan)))
       effects.report(.annotate(span(phase), "mape_k.phase", .text(name)))
     }
-    var (anomalies, strategies, hasLearned) = (0, 0, false)
+    var anomalies = 0
+    var strategies = 0
+    var hasLearned = false
     for (report, node) in healing.reports {
       traceIncident(report, of: node, at: now, &effects)
       switch report {
@@ -97,7 +99,8 @@ extension Mesh {
     effects.report(.annotate(span(.knowledge), "mape_k.knowledge_updated", .flag(hasLearned)))
     for (phase, _) in Self.phases { effects.report(.end(span(phase), .ok)) }
     effects.report(.end(cycleSpan, .ok))
-    (trace.cycles, trace.isInCycle) = (trace.cycles + 1, false)
+    trace.cycles = trace.cycles + 1
+    trace.isInCycle = false
   }
 
   private mutating func traceIncident(

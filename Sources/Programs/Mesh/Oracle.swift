@@ -49,7 +49,8 @@ struct Oracle: LoopController {
 
   mutating func control(_ observation: NodeObservation, _ context: inout PolicyContext) -> [Command] {
     guard let foresight = knowledge?.value else { preconditionFailure("a run gives the oracle its faults") }
-    let (node, now) = (observation.node, context.time)
+    let node = observation.node
+    let now = context.time
     let startedAt = startedAt ?? now
     self.startedAt = startedAt
     let faults = foresight.faults(around: now)
@@ -158,7 +159,8 @@ private struct Foresight: Sendable {
   /// The revocable remedies that should be in force.
   func workarounds(_ observation: NodeObservation, under faults: [FaultTruth], _ placement: Placement) -> [Command]
   {
-    let (node, situation) = (observation.node, observation.situation)
+    let node = observation.node
+    let situation = observation.situation
     var commands: [Command] = []
     let speed = condition(of: node, under: faults).speed
     let wait = situation.value(.backlog) * (mesh.work?.median.seconds ?? 0) / speed

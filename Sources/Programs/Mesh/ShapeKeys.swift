@@ -15,7 +15,8 @@ private struct NumberedShape: Sendable {
     isRandom: Bool = false,
     shape: @escaping @Sendable (Int, UInt64) -> Shape
   ) {
-    (self.kind, self.shape) = (kind, shape)
+    self.kind = kind
+    self.shape = shape
     section = Section(explanation, (0, 1)) {
       Key(key, \.value, .integer(range), meaning).required
       if isRandom {
@@ -154,7 +155,8 @@ extension Format<Shape> {
     var edges: [Edge] = []
     var seen: Set<Set<NodeID>> = []
     for pair in pairs {
-      var (named, cost) = (pair.value, UInt64(1))
+      var named = pair.value
+      var cost = UInt64(1)
       if case .list(let parts) = named.content, parts.count == 3,
         case .text(let last, plain: true) = parts[2].content,
         last.first?.isNumber == true

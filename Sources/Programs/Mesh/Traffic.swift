@@ -54,7 +54,8 @@ package struct TrafficShape: Hashable, Sendable {
 
   /// - Parameter number: the shape's place in the list, so that two random ones differ.
   fileprivate func factor(at time: Nanoseconds, number: Int, _ choices: Choices) -> Double {
-    let (low, high) = (Double(low) / 1e3, Double(high) / 1e3)
+    let low = Double(low) / 1e3
+    let high = Double(high) / 1e3
     switch kind {
     case .daily:
       let phase = Double(time.count % length.count) / Double(length.count)

@@ -171,7 +171,8 @@ extension KVMessage: WireMessage {
           answer: try KVResponse.Answer.decode(from: &reader)))
     case 10: message = .openSession(SessionRequest(wish: RequestID(try reader.word64())))
     case 11:
-      let (wish, session) = (RequestID(try reader.word64()), try reader.word64())
+      let wish = RequestID(try reader.word64())
+      let session = try reader.word64()
       let leader = try reader.word32()
       message = .sessionOpened(
         SessionAnswer(wish: wish, session: session, leader: leader == .max ? nil : NodeID(leader)))

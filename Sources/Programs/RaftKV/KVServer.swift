@@ -254,7 +254,8 @@ package struct KVServer: Sendable {
     guard let settings = settings.snapshots, snapshotTrigger.isDue(applied: applied, settings),
       raft.maySaveSnapshot, snapshotBuild == nil
     else { return }
-    let (term, configuration) = (raft.log.term(at: applied), raft.configuration(at: applied))
+    let term = raft.log.term(at: applied)
+    let configuration = raft.configuration(at: applied)
     let build = { @Sendable [applied, store] in
       Snapshot(
         lastIndex: applied, lastTerm: term, configuration: configuration,
@@ -343,7 +344,8 @@ extension KVServer {
       guard peer.index < settings.servers else { return }
       let span = trace.isOn ? traceSending(message, to: peer, after: after, at: context.monotonic, &effects) : nil
       let header = versions.header(to: peer, daring: message.isDaring)
-      let (to, write) = (Endpoint(peer), after.map(WriteToken.init))
+      let to = Endpoint(peer)
+      let write = after.map(WriteToken.init)
       if header.version == .newest {
         effects.send(.raft(message, header), to: to, after: write, under: span)
       } else if let told = told(message, in: header.version) {

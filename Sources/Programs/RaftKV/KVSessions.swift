@@ -109,7 +109,8 @@ struct KVSessions: Sendable {
         id: try reader.word64(), client: try reader.word64(), used: try reader.word64(),
         oldestOpen: try reader.word64())
       for _ in 0..<(try reader.word32()) {
-        let (request, weight) = (try reader.word64(), try reader.word64())
+        let request = try reader.word64()
+        let weight = try reader.word64()
         let position = reader.position
         let outcome = try KVOutcome.decode(kind: try reader.byte(), at: position, from: &reader)
         session.outcomes.append(Known(request: request, outcome: outcome, weight: weight))

@@ -41,7 +41,8 @@ package struct KVStore: Sendable {
       _ left: Slice<UnsafeRawBufferPointer>, _ right: Slice<UnsafeRawBufferPointer>
     ) -> Bool {
       guard left.count == right.count else { return false }
-      let (left, right) = (UnsafeRawBufferPointer(rebasing: left), UnsafeRawBufferPointer(rebasing: right))
+      let left = UnsafeRawBufferPointer(rebasing: left)
+      let right = UnsafeRawBufferPointer(rebasing: right)
       var place = 0
       while place + 8 <= left.count {
         let word = left.loadUnaligned(fromByteOffset: place, as: UInt64.self)

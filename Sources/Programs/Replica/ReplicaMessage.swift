@@ -13,7 +13,8 @@ public struct ReplicaMessage: WireMessage, Hashable {
   }
 
   private init(_ content: SyncMessage<SharedObjects>, bytes: [UInt8]) {
-    (boxed, self.bytes) = (Boxed(content), bytes)
+    boxed = Boxed(content)
+    self.bytes = bytes
   }
 
   package var content: SyncMessage<SharedObjects> { boxed.value }
@@ -29,7 +30,8 @@ public struct ReplicaMessage: WireMessage, Hashable {
   }
 
   public static func decode(from reader: inout WireReader) throws(WireError) -> ReplicaMessage {
-    let (kind, bytes) = (try reader.byte(), try reader.string())
+    let kind = try reader.byte()
+    let bytes = try reader.string()
     try reader.end()
     let message = ReplicaMessage(try SyncMessage(decoding: bytes), bytes: bytes)
     guard message.kind == kind else { throw WireError(position: 0, expected: "the kind of the message") }

@@ -56,16 +56,16 @@ extension ReplicaSettings: ProgramSettings {
       )
       Key("compress", \.compresses, .flag, "Whether messages of more than 256 bytes are compressed with zlib.")
       Key("collect", \.collects, .flag, "Whether replicas forget the tombstones that all members have confirmed.")
-        .page("crdt.md#garbage-collection")
+        .page("reference/crdt.md#garbage-collection")
       Key(
         "evict_after", \.replication.evictAfter, Format<Nanoseconds>.positiveDuration.orNothing("never"),
         "How long a replica waits for the other members once a majority has confirmed a tombstone.")
       Key(
         "collect_after", \.replication.collectAfter, .positiveDuration,
         "With this, replicas forget tombstones at this age without confirmations, and send others the keys of the map that they lack."
-      ).page("crdt.md#collection-by-age")
+      ).page("reference/crdt.md#collection-by-age")
       Key("objects", \.objects, .words("objects, such as [set, text]"), "The objects that the operations change.")
-        .page("crdt.md")
+        .page("reference/crdt.md")
       Key(
         "operations", \.operations, .integer(1...10_000),
         "The number of operations. Each is sent to a random live replica, at a random time in the first half of the run."

@@ -58,7 +58,8 @@ struct SharedHistory: Sendable {
     case .drop(let key): isReplaced = { $0.object == .nested && $0.key == key }
     case .assign(let value): change.entry = (Slot(object: .multiValue), value)
     case .insert(let number, let place):
-      let (character, index) = (Unicode.Scalar(character: number), Int(place % UInt64(text.count + 1)))
+      let character = Unicode.Scalar(character: number)
+      let index = Int(place % UInt64(text.count + 1))
       neighbors[character] = (text[..<index].last, text[index...].first)
       change.entry = (Slot(object: .text, element: UInt64(character.value)), 0)
     case .erase(let place):

@@ -83,7 +83,8 @@ extension AscendingMap where Value: Comparable {
   /// The entries that `other` lacks, or for which it has a lower value.
   @inlinable
   func exceeding(_ other: AscendingMap) -> AscendingMap {
-    var (greater, place) = (AscendingMap(), 0)
+    var greater = AscendingMap()
+    var place = 0
     for entry in entries {
       while place < other.count, other.entries[place].key < entry.key { place += 1 }
       if !other.holds(entry.key, at: place) || other.entries[place].value < entry.value {

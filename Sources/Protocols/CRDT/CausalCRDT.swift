@@ -14,7 +14,8 @@ public protocol CausalCRDT: CRDT {
 extension CausalCRDT {
   @inlinable init(_ store: Store, _ context: CausalContext) {
     self.init()
-    (self.store, self.context) = (store, context)
+    self.store = store
+    self.context = context
   }
 
   @discardableResult
@@ -46,7 +47,8 @@ extension CausalCRDT {
 
   /// Has the entries that the other replica does not know, and the dots of all that were removed.
   @inlinable public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {
-    let (isEqual, knownThere) = (try hasHash(in: &reader), try CausalContext.decode(from: &reader))
+    let isEqual = try hasHash(in: &reader)
+    let knownThere = try CausalContext.decode(from: &reader)
     guard !isEqual else { return Self() }
     let missing = store.entries(missingFrom: knownThere)
     return Self(missing, context.subtracting(store.dots).merged(with: missing.dots))

@@ -63,7 +63,8 @@ public struct CausalContext: Sendable {
   @discardableResult
   mutating func insert(_ span: Span) -> Bool {
     let start = place(of: Dot(span.replica, span.first - 1))
-    var (end, joined) = (start, span)
+    var end = start
+    var joined = span
     while end < spans.count, spans[end].replica == span.replica, spans[end].first <= span.last + 1 {
       (joined.first, joined.last) = (min(joined.first, spans[end].first), max(joined.last, spans[end].last))
       end += 1
@@ -95,7 +96,8 @@ extension CausalContext: CRDT {
   @discardableResult
   public mutating func merge(_ other: CausalContext) -> Bool {
     guard other.spans.count > 8 else { return other.spans.reduce(false) { insert($1) || $0 } }
-    var (union, place) = (CausalContext(), 0)
+    var union = CausalContext()
+    var place = 0
     for span in spans {
       while place < other.spans.count, other.spans[place].begins(before: span) {
         union.append(other.spans[place])

@@ -60,7 +60,8 @@ public struct PNCounter: Sendable {
 
   /// The ups minus the downs. Saturates at the lowest and at the highest `Int64`.
   public var value: Int64 {
-    let (rises, falls) = (up.value, down.value)
+    let rises = up.value
+    let falls = down.value
     return rises >= falls
       ? Int64(clamping: rises - falls) : falls - rises > UInt64(Int64.max) ? .min : -Int64(falls - rises)
   }

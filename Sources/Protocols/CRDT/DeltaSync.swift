@@ -157,7 +157,8 @@ extension DeltaSync.Parcel {
   ///   ones.
   @inlinable
   package static func decode(isWhole: Bool, from reader: inout WireReader) throws(WireError) -> Self {
-    let (incarnation, number) = (try reader.word32(), try reader.word64())
+    let incarnation = try reader.word32()
+    let number = try reader.word64()
     let receiver: UInt32? = isWhole ? nil : try reader.word32()
     return Self(
       incarnation: incarnation, number: number, receiver: receiver, state: try State.decode(from: &reader))

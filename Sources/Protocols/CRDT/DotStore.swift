@@ -104,7 +104,8 @@ public struct DotMap<Key: WireValue & Comparable & Hashable, Store: DotStore>: D
   @inlinable public func encode(into writer: inout WireWriter) { stores.encode(into: &writer) }
   @inlinable public func fold(into digest: inout Digest) { stores.fold(into: &digest) }
   @inlinable public static func decode(from reader: inout WireReader) throws(WireError) -> DotMap {
-    var (map, position) = (DotMap(), reader.position)
+    var map = DotMap()
+    var position = reader.position
     map.stores = try AscendingMap.decode(from: &reader)
     guard !map.stores.entries.contains(where: { $0.value.isEmpty }) else {
       throw WireError(position: position, expected: "keys that have an entry")

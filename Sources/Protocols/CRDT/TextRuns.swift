@@ -71,10 +71,12 @@ public struct TextRuns: DotStore {
 
   /// Returns the dots of the removed characters.
   mutating func remove(_ range: Range<Int>) -> CausalContext {
-    var (dots, left) = (CausalContext(), range.count)
+    var dots = CausalContext()
+    var left = range.count
     while left > 0 {
       let offset = seek(range.lowerBound)
-      let (place, length) = (cursor.run, min(left, runs[cursor.run].count - offset))
+      let place = cursor.run
+      let length = min(left, runs[cursor.run].count - offset)
       dots.insert(runs[place].span(of: offset..<offset + length))
       (left, count) = (left - length, count - length)
       if offset > 0 {
@@ -108,11 +110,13 @@ public struct TextRuns: DotStore {
   }
 
   public mutating func merge(_ other: TextRuns, known: CausalContext, knownThere: CausalContext) -> Bool {
-    let (before, removed) = (count, knownThere.subtracting(other.dots))
+    let before = count
+    let removed = knownThere.subtracting(other.dots)
     if !removed.isEmpty { self = entries(missingFrom: removed) }
     let new = other.entries(missingFrom: known)
     guard !new.isEmpty else { return count != before }
-    var (mine, theirs) = (runs[...], new.runs[...])
+    var mine = runs[...]
+    var theirs = new.runs[...]
     self = TextRuns()
     while let next = theirs.first {
       let start = next.position(0)
@@ -167,7 +171,8 @@ extension TextRuns {
   public static func decode(from reader: inout WireReader) throws(WireError) -> TextRuns {
     let replicas = try (0..<reader.count()).map { _ throws(WireError) in try ReplicaID.decode(from: &reader) }
     var shapes: [(position: TextPosition, count: Int)] = []
-    var (previous, steps) = (ContiguousArray<TextStep>(), 0)
+    var previous = ContiguousArray<TextStep>()
+    var steps = 0
     for _ in 0..<(try reader.count()) {
       let start = reader.position
       var path = ContiguousArray(
@@ -183,7 +188,8 @@ extension TextRuns {
       previous = path + [TextStep(replica: own.replica, number: own.number + Int64(length) - 1)]
     }
     let start = reader.position
-    var (text, store) = (ContiguousArray(try String.decode(from: &reader).unicodeScalars)[...], TextRuns())
+    var text = ContiguousArray(try String.decode(from: &reader).unicodeScalars)[...]
+    var store = TextRuns()
     guard text.count == shapes.reduce(0, { $0 + $1.count }) else {
       throw WireError(position: start, expected: "one character for each position")
     }

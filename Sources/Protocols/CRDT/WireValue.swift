@@ -57,7 +57,8 @@ extension Bool: WireValue {
 extension String: WireValue {
   public func encode(into writer: inout WireWriter) { writer.write(Array(utf8)) }
   public static func decode(from reader: inout WireReader) throws(WireError) -> String {
-    let (position, bytes) = (reader.position, try reader.string())
+    let position = reader.position
+    let bytes = try reader.string()
     let text = String(decoding: bytes, as: UTF8.self)
     guard text.utf8.elementsEqual(bytes) else { throw WireError(position: position, expected: "UTF-8") }
     return text

@@ -14,7 +14,9 @@ public struct CertificateAuthority: Sendable {
     public var responders: [String], crls: [String], deltaCRLs: [String]
 
     public init(responders: [String] = [], crls: [String] = [], deltaCRLs: [String] = []) {
-      (self.responders, self.crls, self.deltaCRLs) = (responders, crls, deltaCRLs)
+      self.responders = responders
+      self.crls = crls
+      self.deltaCRLs = deltaCRLs
     }
   }
 
@@ -51,7 +53,8 @@ public struct CertificateAuthority: Sendable {
 
   /// Creates a root with a new key.
   public init(rootOf trustDomain: TrustDomain, name: String, validity: Validity) throws {
-    let (key, name) = (SigningKey(), try DistinguishedName { CommonName(name) })
+    let key = SigningKey()
+    let name = try DistinguishedName { CommonName(name) }
     let extensions = try Self.authorityExtensions(trustDomain, key.publicKey, pathLength: nil)
     try self.init(
       trustDomain, chain: [key.certify(key.publicKey, name, issuer: name, Self.newSerial(), validity, extensions)],

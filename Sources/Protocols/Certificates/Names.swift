@@ -14,7 +14,8 @@ struct DirectoryName: Hashable, Sendable {
   mutating func append(_ part: ASN1Node) throws {
     let attributes = try part.children().map { attribute in
       var fields = try Fields(attribute)
-      let (type, value) = (Array(try fields.next().encodedBytes), try fields.next())
+      let type = Array(try fields.next().encodedBytes)
+      let value = try fields.next()
       guard Self.textTypes.contains(value.identifier) else { return type + [0] + value.encodedBytes }
       return try value.bytes().lowercased.split(separator: .space).reduce(into: type) {
         $0.append(.space)
@@ -94,7 +95,8 @@ struct Subtrees: Sendable {
         return .undecided
       }
     case (.email(let name), .email(let base)):
-      let (parts, baseParts) = (name.split(separator: UInt8(ascii: "@")), base.split(separator: UInt8(ascii: "@")))
+      let parts = name.split(separator: UInt8(ascii: "@"))
+      let baseParts = base.split(separator: UInt8(ascii: "@"))
       guard parts.count == 2, parts[1].isHost(), let host = baseParts.last else { return .undecided }
       isInside = parts[1].isHost(in: host) && (baseParts.count == 1 || baseParts[0] == parts[0])
     case (.uri(let name), .uri(let base)):

@@ -18,7 +18,9 @@ struct PathSearch {
   private var refusal, deadEnd: Refusal?
 
   init(anchors: [Validator.Anchor], intermediates: ArraySlice<ParsedCertificate>, judge: @escaping Judge) {
-    (self.anchors, self.intermediates, self.judge) = (anchors, intermediates, judge)
+    self.anchors = anchors
+    self.intermediates = intermediates
+    self.judge = judge
   }
 
   mutating func run(from leaf: ParsedCertificate) throws(Refusal) -> ValidatedChain {
@@ -27,7 +29,8 @@ struct PathSearch {
   }
 
   private mutating func extend(_ path: [ParsedCertificate]) throws(Refusal) -> ValidatedChain? {
-    let (last, depth) = (path[path.count - 1], path.count - 1)
+    let last = path[path.count - 1]
+    let depth = path.count - 1
     guard last.signed.hasAcceptedAlgorithm else {
       note(last.refusal(.algorithm, depth, "the signature algorithm \(last.signed.oid) is not accepted"))
       return nil

@@ -23,7 +23,9 @@ public actor RevocationCache {
   ///   - sendsNonce: whether OCSP requests have a nonce, which the response must then repeat. Many public responders do not.
   ///   - capacity: the most statements that are kept. Those that end first are dropped first.
   public init(sendsNonce: Bool, capacity: Int = 10_000, fetch: @escaping Fetch) {
-    (self.sendsNonce, self.capacity, self.fetch) = (sendsNonce, capacity, fetch)
+    self.sendsNonce = sendsNonce
+    self.capacity = capacity
+    self.fetch = fetch
   }
 
   /// Asks the responders in turn. If none knows the certificate, it gets the CRLs of all distribution points.
@@ -61,7 +63,8 @@ public actor RevocationCache {
   ) async -> RevocationEvidence {
     let key = Key(url: url, issuerKey: issuer.keyBits, serial: isOCSP ? certificate.serial : nil)
     // An outdated statement still proves a revocation, so it is used together with whatever comes now.
-    var (evidence, validity) = (entries[key]?.evidence ?? RevocationEvidence(), entries[key]?.validity)
+    var evidence = entries[key]?.evidence ?? RevocationEvidence()
+    var validity = entries[key]?.validity
     if validity?.isCurrentStatement(at: now) == true { return evidence }
     do {
       let new: RevocationEvidence
@@ -107,7 +110,9 @@ extension Validator {
   ) async throws(Refusal) -> ValidatedChain {
     let chain = try Self.parse(chain)
     guard let cache else { return try validate(chain, expecting: ids, evidence: evidence, at: now) }
-    var (lenient, evidence, asked) = (self, evidence, Set<[UInt8]>())
+    var lenient = self
+    var evidence = evidence
+    var asked = Set<[UInt8]>()
     if revocation == .hardFail { lenient.revocation = .softFail }
     // A revoked intermediate certificate may lead to another path, which needs statements of its own.
     while true {

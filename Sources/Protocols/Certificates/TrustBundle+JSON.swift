@@ -63,7 +63,9 @@ private struct WebKey: Codable {
   var x5c: [Data]?
 
   init(_ key: Certificate.PublicKey, use: String, kid: String? = nil, x5c: [Data]? = nil) throws {
-    (self.use, self.kid, self.x5c) = (use, kid, x5c)
+    self.use = use
+    self.kid = kid
+    self.x5c = x5c
     if let numbers = try _RSA.Signing.PublicKey(key)?.getKeyPrimitives() {
       (kty, n, e) = ("RSA", numbers.modulus.base64URL, numbers.publicExponent.base64URL)
       return

@@ -104,7 +104,8 @@ public struct Validator: Sendable {
     var policies = PolicyState()
     for (depth, certificate) in path.enumerated().reversed() {
       if let rule = certificate.validity.brokenRule(at: now) {
-        let (from, through) = (certificate.validity.notBefore.text, certificate.validity.notAfter.text)
+        let from = certificate.validity.notBefore.text
+        let through = certificate.validity.notAfter.text
         throw certificate.refusal(
           rule, depth, "it is valid from \(from) through \(through), and the time is \(now.text)")
       }

@@ -53,7 +53,8 @@ package final class X509Verifier: SVIDVerifier {
       let statement = Statement(content: content, root: svid.root)
       if let known = statements[statement] { return known }
       if statements.count > 20_000 { statements = [:] }
-      let (issuer, time) = (try authority(Issuer(root: svid.root)), content.validity.notBefore)
+      let issuer = try authority(Issuer(root: svid.root))
+      let time = content.validity.notBefore
       guard let serial = content.serial else {
         let revoked = Dictionary(uniqueKeysWithValues: content.revoked.map { ($0, time) })
         let list = try issuer.revocationList(revoked, number: UInt64(time), validity: content.validity)
@@ -79,7 +80,8 @@ package final class X509Verifier: SVIDVerifier {
     store.withLock { store in
       do {
         var validator = try store.validator(roots)
-        (validator.revocation, validator.checksIntermediates) = (mode, false)
+        validator.revocation = mode
+        validator.checksIntermediates = false
         let evidence = try statement.map { try store.evidence($0, for: svid) } ?? RevocationEvidence()
         _ = try validator.validate(store.chain(svid), expecting: [store.id(subject)], evidence: evidence, at: now)
         return nil

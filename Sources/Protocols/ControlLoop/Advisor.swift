@@ -53,8 +53,12 @@ public struct Question: Hashable, Sendable {
     asker: NodeID, incident: Incident.ID, number: UInt8, cause: Cause, subject: NodeID, remedies: [Remedy]
   ) {
     precondition(!remedies.isEmpty, "there is something to choose")
-    (self.asker, self.incident, self.number) = (asker, incident, number)
-    (self.cause, self.subject, self.remedies) = (cause, subject, remedies)
+    self.asker = asker
+    self.incident = incident
+    self.number = number
+    self.cause = cause
+    self.subject = subject
+    self.remedies = remedies
   }
 }
 

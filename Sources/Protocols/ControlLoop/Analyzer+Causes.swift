@@ -42,7 +42,8 @@ extension Analyzer {
 
   private func diagnoseLinks(_ findings: inout Findings) {
     guard !findings.links.isEmpty else { return }
-    var (all, ill) = (0, 0)
+    var all = 0
+    var ill = 0
     for reading in findings.readings where findings.counts(reading) {
       let peer = reading.series.subject
       // A link with both a latency and a loss reading is counted once, for its latency.

@@ -22,7 +22,8 @@ public enum ChangeDetector: String, Hashable, Sendable, CaseIterable {
   /// The chart's statistic with the latest sample. It stays within its bound, so that a long fault is not signaled after its end.
   func drift(after reading: Reading) -> Int64 {
     guard self != .threshold, reading.learned > 0 else { return 0 }
-    let (excess, sigma) = (reading.value - reading.mean, Self.sigma(of: reading))
+    let excess = reading.value - reading.mean
+    let sigma = Self.sigma(of: reading)
     return self == .ewma
       ? min((excess + 3 * reading.drift) / 4, Self.ewmaBound(sigma))
       : min(max(reading.drift + excess - sigma / 2, 0), 5 * sigma)

@@ -41,7 +41,8 @@ extension ControlLoop {
   private mutating func obey(
     _ command: Command, at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>
   ) {
-    let (remedy, subject) = (command.remedy, command.subject)
+    let remedy = command.remedy
+    let subject = command.subject
     let place = incidents.firstIndex { $0.subject == subject && $0.isActive(remedy) }
     if command.revokes {
       if let place, incidents[place].isContained { end(place, isHealed: true, at: now, &orders) }

@@ -167,7 +167,8 @@ public struct Executor: Hashable, Sendable {
     for action in actions where !action.isHeld {
       orders.append(.report(.ended(action.ticket, action.remedy, action.subject, .failed, for: action.incident)))
     }
-    (actions, heldUntil) = ([], nil)
+    actions = []
+    heldUntil = nil
   }
 
   private mutating func end(

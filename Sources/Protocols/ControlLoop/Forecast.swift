@@ -81,7 +81,9 @@ package struct Forecast {
   private let settings: LoopSettings
 
   package init(_ question: Question, _ experience: Experience, _ settings: LoopSettings) {
-    (self.question, self.experience, self.settings) = (question, experience, settings)
+    self.question = question
+    self.experience = experience
+    self.settings = settings
   }
 
   /// The requests that the mesh is expected to lose, as a share of those for the subject's keys.
@@ -96,9 +98,13 @@ package struct Forecast {
   private func value(_ quantity: Situation.Quantity) -> Double { question.situation.value(quantity) }
 
   private func simulate(_ remedy: Remedy?, cures: Bool) -> Double {
-    let (rate, work) = (max(value(.arrivals), 0.001), max(value(.work), 1e-6))
-    let (nodes, restartTime) = (max(value(.servingNodes), 2), value(.restartTime))
-    let (timeout, growth, perRequest) = (value(.timeout), value(.memoryGrowth), value(.requestMemory))
+    let rate = max(value(.arrivals), 0.001)
+    let work = max(value(.work), 1e-6)
+    let nodes = max(value(.servingNodes), 2)
+    let restartTime = value(.restartTime)
+    let timeout = value(.timeout)
+    let growth = value(.memoryGrowth)
+    let perRequest = value(.requestMemory)
     let isPeer = question.cause == .nodeDown
     let admitted = remedy == .throttle ? max(1, value(.admitted) / 8) : value(.admitted)
     let failures = value(.failures) * (remedy == .degrade ? Self.degradation : cures ? 0 : 1)

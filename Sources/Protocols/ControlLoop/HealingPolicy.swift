@@ -164,7 +164,8 @@ public struct Policy: Hashable, Sendable {
   }
 
   private static func check(_ command: Command, at node: NodeID, _ settings: LoopSettings) throws {
-    let (remedy, subject) = (command.remedy, command.subject)
+    let remedy = command.remedy
+    let subject = command.subject
     guard settings.remedies.contains(remedy) else {
       throw PolicyError("ordered \(remedy.word); expected one of the scenario's `remedies`")
     }

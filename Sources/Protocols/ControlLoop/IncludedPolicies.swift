@@ -33,7 +33,9 @@ private struct ByExperience: RemedyPlanner {
   let name = "experience"
 
   func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
-    let (remedies, settings, experience) = (question.justifiedRemedies, context.settings, context.experience)
+    let remedies = question.justifiedRemedies
+    let settings = context.settings
+    let experience = context.experience
     guard !remedies.isEmpty else { return .wait(settings.criticalInterval) }
     if Int64(context.choose(below: 1_000_000)) < settings.exploration {
       return .act(remedies[Int(context.choose(below: UInt64(remedies.count)))])

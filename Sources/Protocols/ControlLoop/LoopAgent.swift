@@ -47,7 +47,11 @@ public struct Directive: Hashable, Sendable {
     public var outcome: ActionOutcome?
 
     public init(_ ticket: Ticket, attempt: UInt8, _ remedy: Remedy, _ subject: NodeID, against cause: Cause) {
-      (self.ticket, self.attempt, self.remedy, self.subject, self.cause) = (ticket, attempt, remedy, subject, cause)
+      self.ticket = ticket
+      self.attempt = attempt
+      self.remedy = remedy
+      self.subject = subject
+      self.cause = cause
     }
 
     var isInForce: Bool { outcome == .done && remedy.isRevocable }
@@ -72,7 +76,8 @@ public struct SequenceStamp: Hashable, Comparable, Sendable {
   public var number: UInt32
 
   public init(incarnation: UInt32 = 0, number: UInt32 = 0) {
-    (self.incarnation, self.number) = (incarnation, number)
+    self.incarnation = incarnation
+    self.number = number
   }
 
   public static func < (left: SequenceStamp, right: SequenceStamp) -> Bool {
@@ -143,7 +148,8 @@ public struct LoopAgent: Sendable {
   /// Handles the host's answer to `perform`.
   public mutating func completed(_ ticket: Ticket, attempt: Int, _ outcome: ActionOutcome) {
     guard let place = actions.firstIndex(where: { $0.ticket == ticket && $0.attempt == attempt }) else { return }
-    (status.actions[place].outcome, hasNews) = (outcome, true)
+    status.actions[place].outcome = outcome
+    hasNews = true
   }
 
   /// Returns the status to send; nil if there is nothing new. From then on only this supervisor's directives are applied.

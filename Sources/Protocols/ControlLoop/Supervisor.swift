@@ -41,7 +41,8 @@ public struct Supervisor: Sendable {
   public private(set) var nextWake: Instant?
 
   public init(incarnation: UInt32, settings: Boxed<LoopSettings>) {
-    (self.incarnation, self.settings) = (incarnation, settings)
+    self.incarnation = incarnation
+    self.settings = settings
   }
 
   /// The open incidents of all nodes.

@@ -37,7 +37,9 @@ public struct RegistrationEntry: Hashable, Sendable, Codable {
   public var revision: Int64 = 0
 
   public init(id: SPIFFEID, parent: SPIFFEID, selectors: [WorkloadSelector]) {
-    (self.id, self.parent, self.selectors) = (id, parent, selectors)
+    self.id = id
+    self.parent = parent
+    self.selectors = selectors
   }
 
   package func isInForce(at now: UnixTime) -> Bool { expiry == 0 || now < expiry }
@@ -52,7 +54,9 @@ public struct AttestedAgent: Hashable, Sendable, Codable {
   public var isBanned: Bool
 
   package init(id: SPIFFEID, method: String, isBanned: Bool = false) {
-    (self.id, self.method, self.isBanned) = (id, method, isBanned)
+    self.id = id
+    self.method = method
+    self.isBanned = isBanned
   }
 }
 
@@ -89,7 +93,9 @@ package struct NodeAttestation: Hashable, Sendable {
   ///   - claim: the token, or the fingerprint of a certificate whose chain the caller has validated.
   ///   - key: the public key for which the node wants an SVID.
   package init(_ method: Method, claim: String, key: [UInt8], nonce: [UInt8], at now: UnixTime) {
-    (self.method, self.claim, self.key) = (method, claim, key)
+    self.method = method
+    self.claim = claim
+    self.key = key
     state = method == .joinToken ? .complete : .challenged(nonce: nonce, until: now + 30)
   }
 

@@ -45,7 +45,10 @@ public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
   public let detail: String
 
   package init(_ rule: Rule, _ detail: String, depth: Int? = nil, subject: String? = nil) {
-    (self.rule, self.detail, self.depth, self.subject) = (rule, detail, depth, subject)
+    self.rule = rule
+    self.detail = detail
+    self.depth = depth
+    self.subject = subject
   }
 
   public var description: String {

@@ -16,7 +16,8 @@ package struct RenewalPolicy: Hashable, Sendable {
   ///   so the holder keeps it for at least a twentieth of its lifetime.
   package func window(for validity: Validity, receivedAt now: UnixTime) -> ClosedRange<UnixTime> {
     func part(_ ratio: Ratio) -> Int64 { Int64(Double(max(0, validity.lifetime)) * ratio.double) }
-    let (soonest, latest) = (now + max(1, validity.lifetime / 20), validity.notBefore + part(fraction))
+    let soonest = now + max(1, validity.lifetime / 20)
+    let latest = validity.notBefore + part(fraction)
     return max(soonest, latest - part(jitter))...max(soonest, latest)
   }
 }
@@ -50,7 +51,8 @@ package struct RootSchedule: Hashable, Sendable, Codable {
 
   /// - Parameter backdate: the seconds by which a certificate is valid before it is issued, for clocks that are behind.
   package init(lifetime: Int64, backdate: Int64, at now: UnixTime) {
-    (self.lifetime, self.backdate) = (lifetime, backdate)
+    self.lifetime = lifetime
+    self.backdate = backdate
     active = Root(1, Validity(from: now - backdate, through: now + lifetime))
     roots = [active]
   }
@@ -61,7 +63,8 @@ package struct RootSchedule: Hashable, Sendable, Codable {
     let before = self
     // After a long outage the next root has expired too, and a third one is needed.
     repeat {
-      let (end, lifetime) = (active.validity.notAfter, active.validity.lifetime - backdate)
+      let end = active.validity.notAfter
+      let lifetime = active.validity.lifetime - backdate
       if activation == nil, now >= end - lifetime / 2 {
         prepare(at: now, activation: end - lifetime / 6, retirement: retirement)
       }

@@ -69,7 +69,8 @@ public struct SPIFFEID: TextValue {
   }
 
   fileprivate init(checked trustDomain: TrustDomain, _ path: String) {
-    (self.trustDomain, self.path) = (trustDomain, path)
+    self.trustDomain = trustDomain
+    self.path = path
   }
 
   /// Whether SPIRE keeps the ID for its servers and agents.

@@ -6,7 +6,8 @@ public struct Validity: Hashable, Sendable, Codable {
   public var notBefore, notAfter: UnixTime
 
   public init(from notBefore: UnixTime, through notAfter: UnixTime) {
-    (self.notBefore, self.notAfter) = (notBefore, notAfter)
+    self.notBefore = notBefore
+    self.notAfter = notAfter
   }
 
   /// In seconds.
@@ -35,7 +36,9 @@ public struct X509SVID: Hashable, Sendable {
   public let chain: [[UInt8]]
 
   package init(id: SPIFFEID, validity: Validity, chain: [[UInt8]]) {
-    (self.id, self.validity, self.chain) = (id, validity, chain)
+    self.id = id
+    self.validity = validity
+    self.chain = chain
   }
 }
 
@@ -47,7 +50,9 @@ public struct JWTSVID: Hashable, Sendable {
   public let validity: Validity
 
   public init(id: SPIFFEID, audience: [String], validity: Validity) {
-    (self.id, self.audience, self.validity) = (id, audience, validity)
+    self.id = id
+    self.audience = audience
+    self.validity = validity
   }
 
   /// - Throws: if the token is not valid at this time, or is meant for others.
@@ -79,8 +84,11 @@ public struct TrustBundle: Hashable, Sendable, Codable {
     sequence: UInt64 = 0,
     refreshHint: Int64 = 0
   ) {
-    (self.trustDomain, self.x509Authorities, self.jwtAuthorities) = (trustDomain, x509Authorities, jwtAuthorities)
-    (self.sequence, self.refreshHint) = (sequence, refreshHint)
+    self.trustDomain = trustDomain
+    self.x509Authorities = x509Authorities
+    self.jwtAuthorities = jwtAuthorities
+    self.sequence = sequence
+    self.refreshHint = refreshHint
   }
 }
 
@@ -93,6 +101,8 @@ public struct FederationRelationship: Hashable, Sendable, Codable {
   public var endpointID: SPIFFEID?
 
   public init(_ trustDomain: TrustDomain, endpoint: String, endpointID: SPIFFEID? = nil) {
-    (self.trustDomain, self.endpoint, self.endpointID) = (trustDomain, endpoint, endpointID)
+    self.trustDomain = trustDomain
+    self.endpoint = endpoint
+    self.endpointID = endpointID
   }
 }

@@ -11,7 +11,10 @@ package struct SymbolicSVID: Hashable, Sendable {
   package init() {}
 
   package init(serial: UInt64, subject: UInt32, validity: Validity, root: Root) {
-    (self.serial, self.subject, self.validity, self.root) = (serial, subject, validity, root)
+    self.serial = serial
+    self.subject = subject
+    self.validity = validity
+    self.root = root
   }
 }
 

@@ -32,7 +32,8 @@ package struct Dissemination: Hashable, Sendable {
   /// - Parameter updates: the updates of one message. A further one about the same member is counted and takes up room,
   ///   but is not appended.
   package mutating func take(_ room: Int, limit: UInt16, into updates: inout [Membership.Update]) {
-    var (room, end) = (room, items.count)
+    var room = room
+    var end = items.count
     while room > 0, end > 0 {
       let start = start(ofClass: items[end - 1].sends, before: end)
       let stop = min(end, start + room)

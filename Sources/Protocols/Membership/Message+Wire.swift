@@ -36,7 +36,8 @@ extension Membership.Message {
     for _ in 0..<(try reader.byte()) {
       let node = NodeID(try reader.word32())
       let incarnation = try reader.word32()
-      let (position, byte) = (reader.position, try reader.byte())
+      let position = reader.position
+      let byte = try reader.byte()
       guard let status = byte == 0x81 ? .suspect : Membership.Status(rawValue: byte) else {
         throw WireError(position: position, expected: "alive, suspect or dead")
       }

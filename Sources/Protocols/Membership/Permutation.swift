@@ -27,7 +27,8 @@ package struct Permutation: Hashable, Sendable {
 
   private func encipher(_ value: UInt64, _ half: UInt64) -> UInt64 {
     let mask: UInt64 = 1 << half - 1
-    var (left, right) = (value >> half, value & mask)
+    var left = value >> half
+    var right = value & mask
     for round: UInt64 in 0..<4 {
       (left, right) = (right, left ^ avalanche(key ^ avalanche(round << 32 | right)) & mask)
     }

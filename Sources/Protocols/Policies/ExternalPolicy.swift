@@ -4,7 +4,7 @@ import FaultlineNode
 import FaultlineSystem
 import Foundation
 
-/// A policy in a process of its own, which answers for all nodes of one run. docs/policies.md describes the lines.
+/// A policy in a process of its own, which answers for all nodes of one run. docs/how-to/policies.md describes the lines.
 ///
 /// Only the thread of its run uses it. Virtual time stands still while the process thinks, so it needs no tracing.
 package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {

@@ -26,7 +26,9 @@ public struct Dialling: Hashable, Sendable {
   /// The connection is established at `time`, by this side or by the other one.
   public mutating func succeed(at time: Instant) {
     readyAt = time
-    (failsAt, restsUntil, failures) = (.zero, .zero, 0)
+    failsAt = .zero
+    restsUntil = .zero
+    failures = 0
   }
 
   /// The connection attempt fails at `time`, and is followed by a pause.

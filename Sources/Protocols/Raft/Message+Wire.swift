@@ -127,7 +127,8 @@ extension Message {
     case 3:
       let stamp = try stamp(from: &reader)
       let position = reader.position
-      let (tag, index) = (try reader.byte(), try reader.word64())
+      let tag = try reader.byte()
+      let index = try reader.word64()
       let hint = hints ? (try reader.word64(), try reader.word64()) : (0, 0)
       guard let result = AppendReply.Result(wireTag: tag, words: (index, hint.0, hint.1)) else {
         throw WireError(position: position, expected: "the result of an AppendEntries")
@@ -140,7 +141,8 @@ extension Message {
       return .readIndexReply(term: term, ticket: ticket, index: index == .max ? nil : index)
     case 13: return .installSnapshot(try installSnapshot(term, from: &reader))
     case 14:
-      let (stamp, index) = (try stamp(from: &reader), try reader.word64())
+      let stamp = try stamp(from: &reader)
+      let index = try reader.word64()
       let position = reader.position
       let tag = try reader.byte()
       guard let result = SnapshotReply.Result(wireTag: tag, offset: try reader.word64()) else {
@@ -164,7 +166,8 @@ extension Message {
     _ term: Term, from reader: inout WireReader
   ) throws(WireError) -> InstallSnapshot {
     let stamp = try stamp(from: &reader)
-    let (lastIndex, mark) = (try reader.word64(), try reader.word64())
+    let lastIndex = try reader.word64()
+    let mark = try reader.word64()
     let lastTerm = mark & ~Entry.configurationMark
     let configuration = mark == lastTerm ? nil : try Configuration.decode(from: &reader)
     let name = Snapshot.Name(
@@ -265,7 +268,8 @@ extension Entry {
   package static func decode(from reader: inout WireReader) throws(WireError) -> Entry {
     let position = reader.position
     let mark = try reader.word64()
-    let (term, command) = (mark & ~Entry.configurationMark, try reader.string())
+    let term = mark & ~Entry.configurationMark
+    let command = try reader.string()
     guard mark != term else { return Entry(term: term, command: command) }
     guard let configuration = Configuration(bytes: command) else {
       throw WireError(position: position, expected: "a configuration that a group may have")

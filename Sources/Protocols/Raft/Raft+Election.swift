@@ -65,7 +65,8 @@ extension Raft {
   }
 
   private var otherVoters: some Sequence<NodeID> {
-    let (id, configuration) = (id, configuration)
+    let id = id
+    let configuration = configuration
     return members.lazy.filter { $0 != id && configuration.isVoter($0) }
   }
 

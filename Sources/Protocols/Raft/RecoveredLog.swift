@@ -12,7 +12,8 @@ struct RecoveredLog {
   init(_ snapshot: Snapshot?, _ entries: ContiguousArray<Entry>, from first: LogIndex, segment: Int) {
     log = Log(segment: segment)
     let base = first - 1
-    let (end, term) = (snapshot?.lastIndex ?? 0, snapshot?.lastTerm ?? 0)
+    let end = snapshot?.lastIndex ?? 0
+    let term = snapshot?.lastTerm ?? 0
     // If the entry at the snapshot's end has the snapshot's term, the later entries continue from the snapshot (Log
     // Matching).
     let isSame = base < end && base + LogIndex(entries.count) >= end && entries[Int(end - base) - 1].term == term

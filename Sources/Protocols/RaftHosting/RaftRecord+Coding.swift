@@ -44,12 +44,14 @@ extension RaftRecord: EncodableRecord {
   package static func decode(from reader: inout WireReader) throws(WireError) -> RaftRecord {
     switch try reader.byte() {
     case 0:
-      let (term, vote) = (try reader.word64(), try reader.word32())
+      let term = try reader.word64()
+      let vote = try reader.word32()
       let lost: DataLoss = try reader.value(expected: "a kind of data loss")
       return .hardState(HardState(term: term, vote: vote == .max ? nil : NodeID(vote), lost: lost))
     case 1: return .entry(try Entry.decode(from: &reader))
     case 2:
-      let (index, term) = (try reader.word64(), try reader.word64())
+      let index = try reader.word64()
+      let term = try reader.word64()
       let configuration = try reader.flag() ? try Configuration.decode(from: &reader) : nil
       return .snapshot(
         Snapshot(lastIndex: index, lastTerm: term, configuration: configuration, content: try reader.string()))

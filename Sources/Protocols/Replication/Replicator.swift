@@ -58,7 +58,9 @@ public struct Replicator<State: CRDT>: Sendable {
     stored: [Versioned<State>] = []
   ) {
     precondition(members.contains(id.node) && Set(members).count == members.count, "each member is listed once")
-    (self.id, self.members, self.settings) = (id, members, settings)
+    self.id = id
+    self.members = members
+    self.settings = settings
     sync = DeltaSync(incarnation: id.incarnation, capacity: settings.deltas)
     for delta in stored { current.merge(delta) }
     if let latest = current.latest { clock.receive(latest) }
@@ -140,7 +142,8 @@ public struct Replicator<State: CRDT>: Sendable {
       state.encodeDigest(into: &writer)
       return (nil, self.message(to: sender.node, .digest(writer.bytes)))
     case .digest(let digest):
-      var (reader, difference) = (WireReader(digest), current)
+      var reader = WireReader(digest)
+      var difference = current
       difference.state = (try? state.difference(fromDigest: &reader)) ?? state
       return (
         nil, self.message(to: sender.node, .parcel(sync.parcel(completing: sender.incarnation, with: difference)))

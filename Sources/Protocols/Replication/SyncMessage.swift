@@ -22,7 +22,10 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
   @usableFromInline package let content: Content
 
   @inlinable package init(from sender: ReplicaID, to receiver: NodeID, known: VersionVector, _ content: Content) {
-    (self.sender, self.receiver, self.known, self.content) = (sender, receiver, known, content)
+    self.sender = sender
+    self.receiver = receiver
+    self.known = known
+    self.content = content
   }
 
   /// 0 for deltas, 1 for a whole state, and then the other cases in their order.

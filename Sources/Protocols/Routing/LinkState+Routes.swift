@@ -66,7 +66,8 @@ extension LinkState {
   func changesPaths(_ before: ContiguousArray<DirectedCost>, _ after: ContiguousArray<DirectedCost>) -> Bool {
     guard let distances = paths?.distances, !distances.isEmpty else { return true }
     for (old, new) in zip(before, after) where old.cost != new.cost {
-      let (start, end) = (distances[old.from.index], distances[old.to.index])
+      let start = distances[old.from.index]
+      let end = distances[old.to.index]
       guard start != ShortestPaths.unreachable else { continue }
       if old.cost > 0, start + old.cost == end { return true }
       if new.cost > 0, start + new.cost <= end { return true }
@@ -99,7 +100,8 @@ extension LinkState {
     var exceptions: ContiguousArray<LinkException> = []
     for advert in adverts {
       for link in advert.links {
-        let (origin, neighbour) = (UInt16(advert.origin.rawValue), UInt16(link.neighbour.rawValue))
+        let origin = UInt16(advert.origin.rawValue)
+        let neighbour = UInt16(link.neighbour.rawValue)
         exceptions.append(LinkException(from: origin, to: neighbour, cost: link.isDown ? 0 : UInt16(link.cost)))
         if link.isDown { exceptions.append(LinkException(from: neighbour, to: origin, cost: 0)) }
       }

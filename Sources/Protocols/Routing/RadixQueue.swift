@@ -91,7 +91,8 @@ struct RadixQueue {
 
   @inline(__always)
   private mutating func unlink(_ node: Int, bucket: Int) {
-    let (before, after) = (previous[node], next[node])
+    let before = previous[node]
+    let after = next[node]
     if before == Self.none { heads[bucket] = after } else { next[Int(before)] = after }
     if after != Self.none { previous[Int(after)] = before }
     if heads[bucket] == Self.none { filled &= ~(1 << UInt64(bucket)) }

@@ -10,7 +10,8 @@ struct RandomPlane {
     let x, y: UInt64
 
     func squaredDistance(to other: Point) -> UInt64 {
-      let (dx, dy) = (x > other.x ? x - other.x : other.x - x, y > other.y ? y - other.y : other.y - y)
+      let dx = x > other.x ? x - other.x : other.x - x
+      let dy = y > other.y ? y - other.y : other.y - y
       return dx * dx + dy * dy
     }
   }
@@ -98,7 +99,8 @@ struct RandomPlane {
     for (number, (column, row)) in place.enumerated() {
       for near in max(0, row - 1)...min(cells - 1, row + 1) {
         // The points of neighboring cells in a row are consecutive in `order`.
-        let (from, to) = (near * cells + max(0, column - 1), near * cells + min(cells - 1, column + 1))
+        let from = near * cells + max(0, column - 1)
+        let to = near * cells + min(cells - 1, column + 1)
         for other in order[offsets[from]..<offsets[to + 1]] where other > number {
           let squaredLength = points[number].squaredDistance(to: points[other])
           guard squaredLength <= longest, isWanted(number, other) else { continue }
@@ -136,7 +138,8 @@ private struct Components {
   /// Connects two points. Returns whether they were in different components.
   @discardableResult
   mutating func join(_ first: Int, _ second: Int) -> Bool {
-    let (one, other) = (flatRoot(first), flatRoot(second))
+    let one = flatRoot(first)
+    let other = flatRoot(second)
     guard one != other else { return false }
     parents[max(one, other)] = min(one, other)
     count -= 1

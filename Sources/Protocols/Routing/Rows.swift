@@ -12,7 +12,9 @@ struct Rows: Hashable, Sendable {
     // Each direction of a link is packed into one word, which sorts by row and then by neighbor.
     var halves: ContiguousArray<UInt64> = []
     for edge in edges {
-      let (first, second, cost) = (UInt64(edge.first.rawValue), UInt64(edge.second.rawValue), UInt64(edge.cost))
+      let first = UInt64(edge.first.rawValue)
+      let second = UInt64(edge.second.rawValue)
+      let cost = UInt64(edge.cost)
       halves.append(first << 32 | second << 16 | cost)
       halves.append(second << 32 | first << 16 | cost)
     }
@@ -41,7 +43,8 @@ extension ContiguousArray<UInt16> {
     guard !part.isEmpty else { return nil }
     precondition(part.lowerBound >= 0 && part.upperBound <= count, "the part is within the array")
     return withUnsafeBufferPointer { values in
-      var (first, length) = (part.lowerBound, part.count)
+      var first = part.lowerBound
+      var length = part.count
       while length > 1 {
         let half = length &>> 1
         first &+= half & ((Int(values[first &+ half]) &- value &- 1) &>> 63)

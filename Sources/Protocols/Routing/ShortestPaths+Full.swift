@@ -34,8 +34,10 @@ extension ShortestPaths {
           // later.
           level.sort { (search.hops[Int($0)], $0) < (search.hops[Int($1)], $1) }
           for node in level where !open.isEmpty {
-            let (distance, hop) = (search.distances[Int(node)], search.hops[Int(node)])
-            var (next, kept) = (exceptions.indices.partitioningIndex { exceptions[$0].from >= node }, 0)
+            let distance = search.distances[Int(node)]
+            let hop = search.hops[Int(node)]
+            var next = exceptions.indices.partitioningIndex { exceptions[$0].from >= node }
+            var kept = 0
             for other in open {
               while next < exceptions.count, exceptions[next].isBefore(node, other) { next += 1 }
               let isException = next < exceptions.count && exceptions[next].joins(node, other)

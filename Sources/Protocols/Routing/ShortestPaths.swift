@@ -35,7 +35,8 @@ struct ShortestPaths: Sendable {
       while let first = search.queue.popLowest() {
         var node = first
         while node != Self.unreached {
-          let (distance, hop) = (search.distances[Int(node)], search.hops[Int(node)])
+          let distance = search.distances[Int(node)]
+          let hop = search.hops[Int(node)]
           for position in rows.row(Int(node)) where costs[position] > 0 {
             let neighbour = rows.neighbours[position]
             search.reach(neighbour, by: node == source ? neighbour : hop, at: distance + UInt32(costs[position]))
@@ -58,7 +59,9 @@ struct ShortestPaths: Sendable {
     var distances = ContiguousArray(repeating: unreachable, count: needsDistances ? nodes : 0)
     hops.withUnsafeMutableBufferPointer { hops in
       withUnsafeTemporaryAllocation(of: UInt16.self, capacity: nodes) { queue in
-        var (level, end, distance) = (0..<1, 1, UInt32(0))
+        var level = 0..<1
+        var end = 1
+        var distance = UInt32(0)
         (queue[0], hops[source]) = (UInt16(source), UInt16(source))
         while !level.isEmpty {
           for node in queue[level] where end < nodes {

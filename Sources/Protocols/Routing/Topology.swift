@@ -83,7 +83,8 @@ public struct Topology: Hashable, Sendable {
   private static func scaleFree(_ nodes: Int, links: Int, _ choices: Choices) -> [Edge] {
     var edges: [Edge] = []
     for node in 1..<nodes {
-      var (targets, draws) = (node <= links ? Array(0..<node) : [], UInt64(0))
+      var targets = node <= links ? Array(0..<node) : []
+      var draws = UInt64(0)
       while targets.count < min(links, node) {
         // A random end of a random link is a node in proportion to its degree.
         let end = Int(choices.choose(.topologyPoint, Entities(UInt64(node)), draws, below: UInt64(2 * edges.count)))

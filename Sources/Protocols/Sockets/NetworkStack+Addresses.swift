@@ -15,8 +15,10 @@ extension NetworkStack {
   }
 
   /// The defaults of Linux: `base_reachable_time`, `retrans_time` and `mcast_solicit` in arp(7).
-  private static let (neighborLifetime, requestInterval) = (Nanoseconds.seconds(30), Nanoseconds.seconds(1))
-  private static let (mostRequests, mostHeldPackets) = (3, 101)
+  private static let neighborLifetime = Nanoseconds.seconds(30)
+  private static let requestInterval = Nanoseconds.seconds(1)
+  private static let mostRequests = 3
+  private static let mostHeldPackets = 101
 
   package mutating func add(address: UInt32) { additionalAddresses.append(address) }
   package mutating func remove(address: UInt32) { additionalAddresses.removeAll { $0 == address } }

@@ -93,7 +93,8 @@ extension NetworkStack {
   /// Gives the socket a port if it has none, and returns the addresses of its packets to `address`.
   private mutating func route(_ socket: Int, to address: SocketAddress) throws(SocketError) -> Packet {
     let target = address.ip == SocketAddress.any ? SocketAddress.loopback : address.ip
-    let (isStream, raw) = (sockets[socket].isStream, sockets[socket].rawProtocol)
+    let isStream = sockets[socket].isStream
+    let raw = sockets[socket].rawProtocol
     // A datagram socket can be connected to any address. Programs do that to learn their own.
     guard isLocal(target) || canSend(to: target) && !SocketAddress.isGroup(target) || !isStream && target >> 24 != 0
     else { throw .networkUnreachable }

@@ -174,7 +174,9 @@ package struct NetworkStack: Sendable {
 
   private mutating func pass(_ packet: Packet, to number: Int) {
     guard var connection = sockets[number].connection.take() else { return }
-    let (state, events, unread) = (connection.state, connection.events, connection.unread.count)
+    let state = connection.state
+    let events = connection.events
+    let unread = connection.unread.count
     connection.receive(packet, at: clock, &outgoing)
     if state == .synReceived, connection.isSynchronized, let listener = sockets[number].listener {
       sockets[listener].waiting.append(number)

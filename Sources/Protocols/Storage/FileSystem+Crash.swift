@@ -24,7 +24,7 @@ package struct CrashState: Sendable {
     package let at: Instant
     /// Whether a part of the file's unsynced changes has survived.
     package let isTorn: Bool
-    /// `the rename of a.tmp to a was undone: the folder was not synced`
+    /// `the rename of a.tmp to a was undone: the directory was not synced`
     package let sentence: String
 
     /// The part of a loss's sentence that names the file or the change, without sizes and times.
@@ -155,7 +155,7 @@ extension FileSystem {
       return nil
     }
     let words = record.words.split(separator: " ").map { $0.dropFirst($0.starts(with: base) ? base.count : 0) }
-    let sentence = "\(words.joined(separator: " ")) was undone: the folder was not synced"
+    let sentence = "\(words.joined(separator: " ")) was undone: the directory was not synced"
     return CrashState.Loss(at: record.at, isTorn: false, sentence: sentence)
   }
 
@@ -200,7 +200,8 @@ extension FileSystem {
       }
     }
 
-    var (content, hash) = (file.durable, UInt64(0))
+    var content = file.durable
+    var hash = UInt64(0)
     for (place, write) in writes[..<end].enumerated() {
       for part in write.part(0..<(place < sized ? .max : size)).parts(unit: Self.sectorSize) {
         let (page, start) = part.offset.quotientAndRemainder(dividingBy: SparseBytes.pageSize)
@@ -279,7 +280,7 @@ extension FileSystem.Record {
     guard !entries.isEmpty else { return 0 }
     var digest = Digest()
     for (entry, node) in entries {
-      digest.fold(UInt64(entry.folder), UInt64(node ?? 0))
+      digest.fold(UInt64(entry.directory), UInt64(node ?? 0))
       digest.fold(bytes: entry.name)
     }
     return digest.words.low

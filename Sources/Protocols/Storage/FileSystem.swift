@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// What a file system promises about changes that no sync covers. docs/crashes.md has each rule with its source.
+/// What a file system promises about changes that no sync covers. docs/how-to/crashes.md has each rule with its source.
 @usableFromInline package enum FileSystemRules: String, Sendable, CaseIterable {
   case ext4, xfs, posix
 
@@ -16,16 +16,16 @@ import FaultlinePrimitives
 ///
 /// The owner sets `clock`, and passes on each change and each sync. `crash` then gives a state that a loss of power can leave.
 package struct FileSystem: Sendable {
-  /// A file or a folder, whatever its names are. The root is 0.
+  /// A file or a directory, whatever its names are. The root is 0.
   package typealias Node = Int
 
-  /// A name in a folder.
+  /// A name in a directory.
   package struct Entry: Hashable, Sendable {
-    package let folder: Node
+    package let directory: Node
     package let name: [UInt8]
 
-    package init(_ name: [UInt8], in folder: Node) {
-      self.folder = folder
+    package init(_ name: [UInt8], in directory: Node) {
+      self.directory = directory
       self.name = name
     }
   }
@@ -49,7 +49,7 @@ package struct FileSystem: Sendable {
     var lastRecord: UInt64 = 0
     var syncedAt: Instant?
 
-    var isFolder: Bool { mode & 0o170_000 == 0o040_000 }
+    var isDirectory: Bool { mode & 0o170_000 == 0o040_000 }
   }
 
   /// A change of names, or of a size, that is not durable. It survives a loss of power as a whole, or not at all.
@@ -58,7 +58,7 @@ package struct FileSystem: Sendable {
     let at: Instant
     /// The entries that it sets, or removes.
     var entries: [(entry: Entry, node: Node?)] = []
-    /// The files and folders that it takes a name from.
+    /// The files and directories that it takes a name from.
     var unlinked: [Node] = []
     /// The files whose earlier writes reach the disk before it does.
     var flushed: [Node] = []
@@ -105,11 +105,11 @@ package struct FileSystem: Sendable {
 
   func path(of entry: Entry) -> String {
     var parts = [entry.name]
-    // The last names of folders can form a cycle.
-    var folder = files[entry.folder]?.entry
-    while let outer = folder, parts.count < 100 {
+    // The last names of directories can form a cycle.
+    var directory = files[entry.directory]?.entry
+    while let outer = directory, parts.count < 100 {
       parts.append(outer.name)
-      folder = files[outer.folder]?.entry
+      directory = files[outer.directory]?.entry
     }
     return parts.reversed().map { String(decoding: $0, as: UTF8.self) }.joined(separator: "/")
   }
@@ -160,7 +160,7 @@ package struct FileSystem: Sendable {
         files[node]?.entry = entry
       }
     }
-    for node in flushed + record.unlinked + entries.flatMap({ [$0.0.folder, $0.1 ?? $0.0.folder] }) {
+    for node in flushed + record.unlinked + entries.flatMap({ [$0.0.directory, $0.1 ?? $0.0.directory] }) {
       files[node]?.lastRecord = changes
     }
     journal.append(record)
@@ -252,7 +252,7 @@ package struct FileSystem: Sendable {
       commit(upTo: changesInode ? number : min(number, file.lastRecord))
     } else {
       let own = journal.indices.filter { place in
-        journal[place].number <= number && journal[place].entries.contains { $0.entry.folder == node }
+        journal[place].number <= number && journal[place].entries.contains { $0.entry.directory == node }
       }
       commit(recordsAt: withPrerequisites(own))
     }
@@ -344,26 +344,28 @@ package struct FileSystem: Sendable {
   }
 
   /// Adds the earlier records without which these make no sense, even if the file system keeps no order: those about the same
-  /// entries, those about the entries of a folder that is removed, the creation of a folder into which a file is moved, and the earlier moves of folders, without which folders could form a cycle.
+  /// entries, those about the entries of a directory that is removed, the creation of a directory into which a file is moved, and the earlier moves of directories, without which directories could form a cycle.
   func withPrerequisites(_ places: [Int]) -> [Int] {
     var chosen = Set(places)
-    var (entries, emptied, targets) = (Set<Entry>(), Set<Node>(), Set<Node>())
+    var entries = Set<Entry>()
+    var emptied = Set<Node>()
+    var targets = Set<Node>()
     var needsMoves = false
     for place in journal.indices.prefix((places.max() ?? -1) + 1).reversed() {
       let record = journal[place]
-      let folders = Set(record.entries.map(\.entry.folder))
-      let movesFolder =
-        folders.count > 1 && record.entries.contains { $0.node.flatMap { files[$0] }?.isFolder ?? false }
+      let directories = Set(record.entries.map(\.entry.directory))
+      let movesDirectory =
+        directories.count > 1 && record.entries.contains { $0.node.flatMap { files[$0] }?.isDirectory ?? false }
       let isNeeded = record.entries.contains { entry, node in
-        entries.contains(entry) || emptied.contains(entry.folder) || node.map(targets.contains) ?? false
+        entries.contains(entry) || emptied.contains(entry.directory) || node.map(targets.contains) ?? false
       }
-      guard isNeeded || needsMoves && movesFolder || chosen.contains(place) else { continue }
-      if movesFolder { needsMoves = true }
+      guard isNeeded || needsMoves && movesDirectory || chosen.contains(place) else { continue }
+      if movesDirectory { needsMoves = true }
       chosen.insert(place)
       entries.formUnion(record.entries.map(\.entry))
       emptied.formUnion(record.unlinked.filter { old in !record.entries.contains { $0.node == old } })
-      if folders.count > 1 || record.entries.contains(where: { $0.node.map(targets.contains) ?? false }) {
-        targets.formUnion(folders)
+      if directories.count > 1 || record.entries.contains(where: { $0.node.map(targets.contains) ?? false }) {
+        targets.formUnion(directories)
       }
     }
     return chosen.sorted()

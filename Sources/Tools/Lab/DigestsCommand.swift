@@ -7,7 +7,7 @@ struct DigestsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "digests", abstract: "Run scenarios and print their digests as a JSON object.")
 
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Flag(help: "Collect spans and sample metrics, which must not change the digests.")

@@ -23,9 +23,9 @@ struct MutantScoring {
   /// - Throws: `ExitCode` 1 if the program without a defect failed too or a regression does not hold, 70 if a mutant
   ///   could not be built.
   func keepScore(of mutants: [Mutant], from builder: MutantBuilder) throws {
-    var ledger = HuntLedger(path: "\(tree.folder)/hunts.jsonl")
+    var ledger = HuntLedger(path: "\(tree.directory)/hunts.jsonl")
     var entries: [Scoreboard.Entry] = []
-    var trials = RegressionTrials(core: core, log: "\(tree.folder)/regression.log")
+    var trials = RegressionTrials(core: core, log: "\(tree.directory)/regression.log")
     for mutant in mutants {
       switch builder.outcome(for: mutant.id) {
       case .built(let executable, let seconds):
@@ -51,7 +51,7 @@ struct MutantScoring {
       let scenario = file.scenario.name
       var state = try ledger[key(of: mutant, file)] ?? fresh(mutant, file)
       let hunt = Hunt(
-        executable: executable, scenarioPath: file.path, log: "\(tree.folder)/hunt.log", jobs: command.jobs.count
+        executable: executable, scenarioPath: file.path, log: "\(tree.directory)/hunt.log", jobs: command.jobs.count
       ) { Interruption.isRequested }
       let before = state
       do {
@@ -114,7 +114,7 @@ struct MutantScoring {
 
   private func finish(_ board: Scoreboard, _ entries: [Scoreboard.Entry], of mutants: [Mutant]) throws {
     if let out, entries.count == mutants.count, !Interruption.isRequested {
-      try OutputFile.write(board.markdown.utf8, to: out, makesFolder: true)
+      try OutputFile.write(board.markdown.utf8, to: out, makesDirectory: true)
     }
     if let report = command.report, !entries.isEmpty, !files.isEmpty { try draw(board, to: report) }
     if !entries.isEmpty, !files.isEmpty { try Terminal.print("\(board.sentence)\n") }

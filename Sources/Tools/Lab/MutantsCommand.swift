@@ -11,7 +11,7 @@ struct MutantsCommand: ParsableCommand {
     commandName: "mutants",
     abstract: "Test whether the scenarios find known defects (mutation testing).",
     discussion: """
-      Applies each patch of the folder separately to a copy of the package in .build/mutants, and builds it. The \
+      Applies each patch of the directory separately to a copy of the package in .build/mutants, and builds it. The \
       scenarios then run with one seed after another until ten seeds have found the defect, while the next mutant \
       is built. If the command is interrupted, the same command continues. The results are written to a file when \
       all mutants are done.
@@ -20,14 +20,14 @@ struct MutantsCommand: ParsableCommand {
       Regressions are the scenarios in scenarios/regressions that are named after the mutant.
       """)
 
-  @Argument(help: "The folder of patches; by default Tests/Mutants.", completion: .directory)
-  var folder: String?
+  @Argument(help: "The directory of patches; by default Tests/Mutants.", completion: .directory)
+  var directory: String?
 
   @Option(help: "Maximum number of seeds for each mutant in each scenario.")
   var seeds = 2_000
 
   @Option(
-    parsing: .upToNextOption, help: "Scenario files and folders; by default scenarios/hunt.",
+    parsing: .upToNextOption, help: "Scenario files and directories; by default scenarios/hunt.",
     completion: .file(extensions: ["yaml", "yml"]))
   var scenarios: [String] = []
 
@@ -69,8 +69,8 @@ struct MutantsCommand: ParsableCommand {
     guard [check, build, regressions].count(where: { $0 }) < 2 else {
       throw ValidationError("--check, --build and --regressions each do one thing alone; give one of them")
     }
-    guard !core || (build && only.isEmpty && folder == nil) else {
-      throw ValidationError("--core goes with --build, and with no folder and no --only")
+    guard !core || (build && only.isEmpty && directory == nil) else {
+      throw ValidationError("--core goes with --build, and with no directory and no --only")
     }
     if regressions || build || check, !scenarios.isEmpty {
       throw ValidationError("--scenarios are for a hunt; with --check, --build and --regressions there is none")
@@ -80,15 +80,15 @@ struct MutantsCommand: ParsableCommand {
   func run() throws {
     let tree = WorkTree(home: try Self.home())
     let own = "\(tree.home)/Tests/Mutants"
-    var mutants = try read(folder ?? own)
+    var mutants = try read(directory ?? own)
     let sources = try tree.sources()
     guard let swift = MutantBuilder.toolchain() else {
       throw CommandError(.missingTool, "the Swift toolchain was not found: no 'swift' on the PATH")
     }
     try refuseMisfits(mutants, sources)
-    // Patches from other folders may have the same names, so the regressions are used only for the package's own
+    // Patches from other directories may have the same names, so the regressions are used only for the package's own
     // patches.
-    let isOwn = URL(fileURLWithPath: folder ?? own).resolvingSymlinksInPath().path.hasPrefix(own)
+    let isOwn = URL(fileURLWithPath: directory ?? own).resolvingSymlinksInPath().path.hasPrefix(own)
     let kept = try isOwn ? RegressionTrials.kept(in: tree.home) : [:]
     if regressions { mutants.removeAll { kept[$0.id] == nil } }
     if mutants.isEmpty {
@@ -96,10 +96,10 @@ struct MutantsCommand: ParsableCommand {
       throw CommandError(.badInput, "found no regression of \(whose); expected one")
     }
     let files = try regressions || build || check ? [] : hunts(tree.home)
-    try? FileManager.default.createDirectory(atPath: tree.folder, withIntermediateDirectories: true)
+    try? FileManager.default.createDirectory(atPath: tree.directory, withIntermediateDirectories: true)
     Interruption.listen()
     if check { return try typeCheck(mutants, sources, tree, swift) }
-    let lock = try takeTurn(in: tree.folder)
+    let lock = try takeTurn(in: tree.directory)
     defer { close(lock) }
     let builder = MutantBuilder(tree, sources: sources, swift: swift, configuration: debug ? .debug : .release) {
       Interruption.isRequested
@@ -108,12 +108,12 @@ struct MutantsCommand: ParsableCommand {
     let core: String
     let program = Invocation.executable.deletingLastPathComponent().appendingPathComponent("faultline")
     do { core = try tree.keepCore(program.path) } catch {
-      throw CommandError(.inputOutput, "\(tree.folder): cannot write there")
+      throw CommandError(.inputOutput, "\(tree.directory): cannot write there")
     }
     builder.start(mutants)
     let scoring = MutantScoring(
       command: self, tree: tree, sources: sources, regressions: kept, files: files, core: core,
-      out: out ?? (folder == nil && only.isEmpty && !regressions ? "\(tree.home)/results/mutants.md" : nil))
+      out: out ?? (directory == nil && only.isEmpty && !regressions ? "\(tree.home)/results/mutants.md" : nil))
     try scoring.keepScore(of: mutants, from: builder)
   }
 
@@ -122,12 +122,12 @@ struct MutantsCommand: ParsableCommand {
   }
 
   /// Waits until no other process uses the work tree. Two at the same time would build each other's defects.
-  private func takeTurn(in folder: String) throws -> Int32 {
-    let path = "\(folder)/lock"
+  private func takeTurn(in directory: String) throws -> Int32 {
+    let path = "\(directory)/lock"
     let file = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
     guard file >= 0 else { throw CommandError(.inputOutput, "\(path): cannot write the file") }
     if flock(file, LOCK_EX | LOCK_NB) == 0 { return file }
-    if !quiet { Terminal.tell("Another one is at work in \(folder); waiting for its end.\n") }
+    if !quiet { Terminal.tell("Another one is at work in \(directory); waiting for its end.\n") }
     guard flock(file, LOCK_EX) == 0, !Interruption.isRequested else { throw ExitCode.interrupted }
     return file
   }
@@ -154,21 +154,21 @@ struct MutantsCommand: ParsableCommand {
     if !complaints.isEmpty { throw code }
   }
 
-  /// The folder of the package from which this program was built.
+  /// The directory of the package from which this program was built.
   private static func home() throws -> String {
-    var folder = Invocation.executable.deletingLastPathComponent()
-    while folder.path != "/" {
-      let has = { FileManager.default.fileExists(atPath: folder.appendingPathComponent($0).path) }
-      if has("Package.swift"), has("Sources/Tools/Main") { return folder.path }
-      folder.deleteLastPathComponent()
+    var directory = Invocation.executable.deletingLastPathComponent()
+    while directory.path != "/" {
+      let has = { FileManager.default.fileExists(atPath: directory.appendingPathComponent($0).path) }
+      if has("Package.swift"), has("Sources/Tools/Main") { return directory.path }
+      directory.deleteLastPathComponent()
     }
     throw CommandError(
-      .badInput, "the package's folder was not found above this program; mutants are built from its sources")
+      .badInput, "the package's directory was not found above this program; mutants are built from its sources")
   }
 
-  private func read(_ folder: String) throws -> [Mutant] {
+  private func read(_ directory: String) throws -> [Mutant] {
     do {
-      return try MutantFolder.read(folder, only: only)
+      return try MutantDirectory.read(directory, only: only)
     } catch {
       for complaint in error.all { Terminal.complain("\(complaint)") }
       throw ExitCode.badInput

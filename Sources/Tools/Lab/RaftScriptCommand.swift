@@ -46,7 +46,7 @@ struct RaftScriptCommand: ParsableCommand {
       piece, snapshot-in-flight, voters=3 (the first three nodes form the group). These keys set what is on the \
       disks: log=1,1,2, term=2, vote=n1, or for one node n2.log=1,1.
 
-      docs/transcripts.md explains all commands and keys.
+      docs/internals/transcripts.md explains all commands and keys.
       """)
 
   @Argument(help: "The script; by default standard input.", completion: .file())
@@ -58,7 +58,9 @@ struct RaftScriptCommand: ParsableCommand {
   func run() throws {
     let name = file.flatMap { $0 == "-" ? nil : $0 }
     let descriptor = name.map { open($0, O_RDONLY) } ?? STDIN_FILENO
-    var (script, lines, number) = (Script(), Lines(), 0)
+    var script = Script()
+    var lines = Lines()
+    var number = 0
     func carryOut(_ line: String) throws {
       number += 1
       try self.carryOut(line, number, of: name ?? "<stdin>", &script)

@@ -35,7 +35,10 @@ package struct YardstickDrawing {
   }
 
   private func draw(_ each: Case, x: Double, y: Double, _ svg: inout SVGText) {
-    let (left, right, top, bottom) = (x + 46, x + width - 10, y + 24, y + height - 22)
+    let left = x + 46
+    let right = x + width - 10
+    let top = y + 24
+    let bottom = y + height - 22
     let low = min(each.published[0].value, each.simulated.compactMap(\.first).min() ?? 0)
     // The axis ends at the 99th percentile, because outliers would compress everything else.
     let most = each.simulated.compactMap { $0.isEmpty ? nil : $0[$0.count * 99 / 100] }.max() ?? 1

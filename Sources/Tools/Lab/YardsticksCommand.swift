@@ -22,7 +22,7 @@ struct YardsticksCommand: ParsableCommand {
   @Argument(
     help:
       """
-      Yardstick files and folders, or scenarios to compare with the formula for split votes; by default the folder \
+      Yardstick files and directories, or scenarios to compare with the formula for split votes; by default the directory \
       yardsticks.
       """,
     completion: .file(extensions: ["yaml", "yml"]))
@@ -44,8 +44,8 @@ struct YardsticksCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Write yardsticks.md and its pictures to this folder; by default print the page on standard output.",
-      valueName: "folder"))
+      "Write yardsticks.md and its pictures to this directory; by default print the page on standard output.",
+      valueName: "dir"))
   var out: String?
 
   @Option(help: "Number of parallel elections or runs; by default one for each core.")
@@ -69,7 +69,7 @@ struct YardsticksCommand: ParsableCommand {
       try YardstickReader.read(path: path, settings: settings)
     }
     // Checks that the files can be written before the runs, which may take half an hour.
-    let folder = try out.map { try place(for: yardsticks, in: $0) }
+    let directory = try out.map { try place(for: yardsticks, in: $0) }
     Interruption.listen()
     FreedMemory.keepForNextRun()
     let display = ProgressDisplay(
@@ -80,7 +80,7 @@ struct YardsticksCommand: ParsableCommand {
     }
     display.clear()
     guard judgements.count == yardsticks.count else { try tellInterrupted(judgements, of: yardsticks.count) }
-    try deliver(judgements, folder)
+    try deliver(judgements, directory)
     if !judgements.allSatisfy(\.holds) { throw ExitCode(1) }
   }
 
@@ -129,21 +129,21 @@ struct YardsticksCommand: ParsableCommand {
 
   // MARK: Telling
 
-  /// Creates the folder for the pictures, and checks that it can be written to.
+  /// Creates the directory for the pictures, and checks that it can be written to.
   private func place(for yardsticks: [Yardstick], in out: String) throws -> String {
     let names = yardsticks.map(\.name)
     if let name = names.first(where: { name in names.count { $0 == name } > 1 }) {
       throw CommandError(
         .badInput, "two yardsticks are called '\(name)'; expected a name of its own for each picture")
     }
-    let folder = "\(out)/yardsticks"
+    let directory = "\(out)/yardsticks"
     do {
-      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-      guard access(folder, W_OK) == 0, access(out, W_OK) == 0 else { throw CocoaError(.fileWriteNoPermission) }
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+      guard access(directory, W_OK) == 0, access(out, W_OK) == 0 else { throw CocoaError(.fileWriteNoPermission) }
     } catch {
       throw CommandError(.inputOutput, "\(out): cannot write there")
     }
-    return folder
+    return directory
   }
 
   /// Prints the yardsticks that are done, but does not replace the complete page.
@@ -157,8 +157,8 @@ struct YardsticksCommand: ParsableCommand {
     throw ExitCode.interrupted
   }
 
-  private func deliver(_ judgements: [Judgement], _ folder: String?) throws {
-    guard let out, let folder else {
+  private func deliver(_ judgements: [Judgement], _ directory: String?) throws {
+    guard let out, let directory else {
       try Terminal.print(YardstickPage(command: command, judgements, pictures: [:]).markdown)
       return
     }
@@ -167,7 +167,7 @@ struct YardsticksCommand: ParsableCommand {
       for judgement in judgements {
         guard let svg = judgement.svg else { continue }
         let name = judgement.yardstick.name
-        try OutputFile.write(svg.utf8, to: "\(folder)/\(name).svg")
+        try OutputFile.write(svg.utf8, to: "\(directory)/\(name).svg")
         pictures[name] = "yardsticks/\(name).svg"
       }
       let page = YardstickPage(command: command, judgements, pictures: pictures).markdown

@@ -29,17 +29,21 @@ extension CertsCommand {
       abstract: "Write good and bad certificates, CRLs and OCSP responses with which to try a validator.",
       discussion: "They are of the trust domain example.org, and valid for a day. No private key is kept.")
 
-    @Argument(help: "The folder.", completion: .directory) var folder: String
+    @Argument(help: "The directory.", completion: .directory) var directory: String
 
     func run() throws {
       var sample = try SampleAuthority()
       let points = ["http://a.invalid/full.crl", "http://b.invalid/full.crl"]
       sample.issuer.publication = .init(crls: points, deltaCRLs: ["http://a.invalid/delta.crl"])
-      let (root, issuer, day, now) = (sample.root, sample.issuer, sample.day, sample.now)
-      let (past, folder) = (Validity(from: now - 7_200, through: now - 3_600), try Folder(creating: folder))
+      let root = sample.root
+      let issuer = sample.issuer
+      let day = sample.day
+      let now = sample.now
+      let past = Validity(from: now - 7_200, through: now - 3_600)
+      let directory = try Directory(creating: directory)
       func write(_ name: String, _ values: [[UInt8]], _ meaning: String) throws {
         let text = PEM.encode(values, label: name.hasSuffix(".crl") ? "X509 CRL" : "CERTIFICATE")
-        try folder.replace(name, with: name.hasSuffix(".ocsp") ? values[0] : Array(text.utf8))
+        try directory.replace(name, with: name.hasSuffix(".ocsp") ? values[0] : Array(text.utf8))
         try Terminal.print(name.padding(toLength: 22, withPad: " ", startingAt: 0) + meaning + "\n")
       }
       func chain(_ issuer: CertificateAuthority, _ validity: Validity, serial: UInt64 = 1) throws -> [[UInt8]] {
@@ -72,7 +76,8 @@ extension CertsCommand {
         "revoked.crl", [issuer.revocationList([1: now], number: 3, validity: day, point: points[1])],
         "it is revoked, by its second distribution point")
 
-      let (own, delegated) = (OCSPResponder(issuer), try OCSPResponder(delegatedBy: issuer, validity: day))
+      let own = OCSPResponder(issuer)
+      let delegated = try OCSPResponder(delegatedBy: issuer, validity: day)
       var forger = own
       forger.key = SigningKey()
       try write("good.ocsp", [own.response(about: svid[0], .good, validity: day)], "svid.pem is good")
@@ -96,7 +101,8 @@ extension CertsCommand {
     var duration = TimeSpan(argument: "1s")!
 
     func run() throws {
-      let (sample, key) = (try SampleAuthority(), SigningKey().publicKey)
+      let sample = try SampleAuthority()
+      let key = SigningKey().publicKey
       let chain = try sample.issuer.issue(sample.id, for: key, validity: sample.day).chain
       let lists = try [sample.root, sample.issuer].map {
         try $0.revocationList([:], number: 1, validity: sample.day)

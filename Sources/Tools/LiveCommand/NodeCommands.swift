@@ -11,8 +11,8 @@ struct InitCluster: ParsableCommand {
     commandName: "init",
     abstract: "Write the configuration files and empty data directories of a cluster on this machine.")
 
-  @Argument(help: "A new folder.", completion: .directory)
-  var folder: String
+  @Argument(help: "A new directory.", completion: .directory)
+  var directory: String
 
   @Option(help: "The number of voters.")
   var nodes = 3
@@ -33,19 +33,19 @@ struct InitCluster: ParsableCommand {
   }
 
   func run() throws {
-    guard (try? FileManager.default.contentsOfDirectory(atPath: folder))?.isEmpty ?? true else {
-      throw CommandError(.badInput, "\(folder): the folder is not empty; expected a new one")
+    guard (try? FileManager.default.contentsOfDirectory(atPath: directory))?.isEmpty ?? true else {
+      throw CommandError(.badInput, "\(directory): the directory is not empty; expected a new one")
     }
     // The name is random, so that the nodes of an earlier cluster on the same ports are refused.
     let cluster = try LocalCluster(
-      creating: folder, name: "local-" + String(UInt32.random(in: 1 << 20..<1 << 24), radix: 16),
+      creating: directory, name: "local-" + String(UInt32.random(in: 1 << 20..<1 << 24), radix: 16),
       nodes: (1...nodes + spares).map { "n\($0)" }, voters: nodes, at: Address("127.0.0.1", port),
       network.transport, usesTLS: network.tls)
     let commands =
       cluster.access.names.prefix(nodes).map {
-        Invocation.command(["node", "--config", "\(folder)/\($0).yaml"]) + " &"
+        Invocation.command(["node", "--config", "\(directory)/\($0).yaml"]) + " &"
       }
-      + [Invocation.command(["kv", "put", "color", "blue", "--config", "\(folder)/client.yaml"])]
+      + [Invocation.command(["kv", "put", "color", "blue", "--config", "\(directory)/client.yaml"])]
     try Terminal.print("Start the nodes, and write a key:\n" + commands.map { "  \($0)\n" }.joined())
   }
 }
@@ -86,7 +86,7 @@ struct Serve: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Listen here. All but loopback need --token-file.", valueName: "host:port"))
   var listen = Address("127.0.0.1", 7_100)
 
-  @Option(help: ArgumentHelp("Keep the jobs and their files in this folder.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Keep the jobs and their files in this directory.", valueName: "dir"))
   var data = "results/service"
 
   @Option(
@@ -113,7 +113,7 @@ struct Serve: AsyncParsableCommand {
   func run() async throws {
     Interruption.listen()
     let token = try tokenFile.map(Token.init(file:))
-    let jobs = try JobQueue(folder: data, workers: workers, capacity: queue, timeLimit: timeLimit.nanoseconds)
+    let jobs = try JobQueue(directory: data, workers: workers, capacity: queue, timeLimit: timeLimit.nanoseconds)
     try await TeamService(jobs, token: token).run(on: listen) { Interruption.isRequested }
   }
 }

@@ -11,7 +11,7 @@ import FaultlinePrimitives
 import FaultlineReports
 
 struct ScenarioOptions: ParsableArguments {
-  @Argument(help: "Scenario files and folders.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(help: "Choose the faults and operations with this seed instead of the scenario's own.")
@@ -21,7 +21,7 @@ struct ScenarioOptions: ParsableArguments {
   var set: [String] = []
 
   @Option(
-    help: ArgumentHelp("Store the files of the runs below this folder. The nodes use its disk.", valueName: "dir"))
+    help: ArgumentHelp("Store the files of the runs below this directory. The nodes use its disk.", valueName: "dir"))
   var out = "results/runs"
 
   @OptionGroup var network: TransportOptions
@@ -48,11 +48,11 @@ struct ScenarioOptions: ParsableArguments {
   func keep(_ run: LiveRun) throws -> RunSummary {
     if Interruption.isRequested { throw Run.Interrupted() }
     let ((result, trace), store) = (try run.judge(), RunStore(root: out))
-    let folder = store.folder(scenario: result.scenario.name, seed: result.seed, digest: result.digest.hexadecimal)
+    let directory = store.directory(scenario: result.scenario.name, seed: result.seed, digest: result.digest.hexadecimal)
     let simulator = Invocation.program.replacing(/-live$/, with: "")
     var summary = result.summary(
       version: Version.current, wall: result.scenario.duration,
-      replay: Invocation.shell([simulator, "replay", folder]))
+      replay: Invocation.shell([simulator, "replay", directory]))
     summary.live = run.description
     summary.artifacts = try store.keep(live: result, summary, trace, adding: run.files())
     return summary
@@ -64,7 +64,7 @@ struct RunLive: AsyncParsableCommand {
     commandName: "run", abstract: "Run scenarios on real processes in real time, and check their expectations.",
     discussion: """
       Each node is a process on loopback, and each directed link has a proxy. What a real machine cannot do is said before the \
-      run, and makes it inconclusive. Unlike a simulated run, each live run is different; 'faultline replay' repeats one from its folder.
+      run, and makes it inconclusive. Unlike a simulated run, each live run is different; 'faultline replay' repeats one from its directory.
       """)
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
@@ -135,7 +135,7 @@ struct Bench: AsyncParsableCommand {
   @Option(help: "The number of rounds.")
   var rounds = 3
 
-  @Option(help: ArgumentHelp("Keep the data on the disk of this folder meanwhile.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Keep the data on the disk of this directory meanwhile.", valueName: "dir"))
   var data = "results/runs"
 
   @Option(
@@ -210,7 +210,8 @@ struct Bench: AsyncParsableCommand {
   }
 
   private func cells(_ found: Throughput.Measurement, log: Double) -> String {
-    let (busy, cores) = (found.serverCores + found.clientCores, ProcessInfo.processInfo.activeProcessorCount)
+    let busy = found.serverCores + found.clientCores
+    let cores = ProcessInfo.processInfo.activeProcessorCount
     func time(_ nanoseconds: Double) -> String { HumanFormat.duration(Int64(nanoseconds)) }
     return [
       HumanFormat.count(UInt64(found.perSecond)), String(format: "%.1f %%", found.perSecond / log * 100),

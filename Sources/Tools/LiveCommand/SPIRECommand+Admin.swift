@@ -13,7 +13,7 @@ struct ServerOptions: ParsableArguments {
   var server = ["results/spire/admin.sock"]
   @Option(help: ArgumentHelp("The bundle that authenticates a server over TCP.", valueName: "domain=file"))
   var trust: String?
-  @Option(help: ArgumentHelp("A folder with svid.pem and svid.key of an administrator, for TCP.", valueName: "dir"))
+  @Option(help: ArgumentHelp("A directory with svid.pem and svid.key of an administrator, for TCP.", valueName: "dir"))
   var `as`: String?
   @Option(help: ArgumentHelp("The time that each server has for a call.", valueName: "time")) var timeout =
     TimeSpan(argument: "10s")!

@@ -20,10 +20,10 @@ struct SPIRECommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Run a server with the SPIRE Server API and the Workload API.",
       discussion:
-        "The folder gets the sockets admin.sock and workload.sock, and the file state.json with the keys of the roots."
+        "The directory gets the sockets admin.sock and workload.sock, and the file state.json with the keys of the roots."
     )
 
-    @Option(help: ArgumentHelp("The server's folder.", valueName: "dir")) var data = "results/spire"
+    @Option(help: ArgumentHelp("The server's directory.", valueName: "dir")) var data = "results/spire"
     @Option(help: "The trust domain.", transform: TrustDomain.init) var trustDomain = try! TrustDomain(
       "example.org")
     @Option(help: ArgumentHelp("The lifetime of an SVID whose entry has none.", valueName: "time")) var svidTTL =
@@ -179,10 +179,10 @@ extension X509Identity {
   func show() throws { try Terminal.print("\(svid.id), valid until \(svid.validity.notAfter.text)\n") }
 
   func write(to path: String, _ bundle: TrustBundle?) throws {
-    let folder = try Folder(creating: path)
-    try folder.replace("bundle.pem", with: Array(PEM.encode(bundle?.x509Authorities ?? []).utf8))
-    try folder.replace("svid.key", with: Array(PEM.encode([key], label: "PRIVATE KEY").utf8))
-    try folder.replace("svid.pem", with: Array(PEM.encode(svid.chain).utf8))
+    let directory = try Directory(creating: path)
+    try directory.replace("bundle.pem", with: Array(PEM.encode(bundle?.x509Authorities ?? []).utf8))
+    try directory.replace("svid.key", with: Array(PEM.encode([key], label: "PRIVATE KEY").utf8))
+    try directory.replace("svid.pem", with: Array(PEM.encode(svid.chain).utf8))
   }
 }
 

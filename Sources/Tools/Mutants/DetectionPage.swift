@@ -79,7 +79,11 @@ package struct DetectionPage {
   }
 
   private func drawing(_ defect: Defect) -> Markup {
-    let (width, height, left, top, bottom) = (280.0, 130.0, 40.0, 24.0, 20.0)
+    let width = 280.0
+    let height = 130.0
+    let left = 40.0
+    let top = 24.0
+    let bottom = 20.0
     var svg = SVGText(width: width, height: height, title: "\(defect.id): \(defect.sentence)", style: "")
     svg.text("\(defect.id) \(defect.scenario)", "label", x: 4, y: 14)
     func x(_ count: Double) -> Double { left + log(count) / log(Double(seeds)) * (width - left - 6) }

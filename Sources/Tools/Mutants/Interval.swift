@@ -33,7 +33,8 @@ package struct Interval: Hashable, Sendable {
 
   /// The rate up to which a condition holds. The condition must hold for small rates and fail for large ones.
   private static func rate(where holds: (Double) -> Bool) -> Double {
-    var (low, high) = (0.0, 1.0)
+    var low = 0.0
+    var high = 1.0
     for _ in 0..<100 {
       let middle = (low + high) / 2
       if holds(middle) { low = middle } else { high = middle }

@@ -36,14 +36,16 @@ package struct Mutant: Sendable {
     sentence = header["sentence"] ?? ""
     source = header["source"] ?? ""
     (fault, oracle) = (header["fault"], header["oracle"])
-    (self.path, self.text) = (path, text)
+    self.path = path
+    self.text = text
   }
 
   /// Reads a patch.
   ///
   /// - Parameter path: `…/<id>.patch`.
   package init(_ text: String, path: String) throws(MutantError) {
-    let (required, optional) = (["id", "sentence", "source", "kind"], ["fault", "oracle"])
+    let required = ["id", "sentence", "source", "kind"]
+    let optional = ["fault", "oracle"]
     var header: [String: String] = [:]
     for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated()
     where !line.isEmpty {
@@ -72,7 +74,7 @@ package struct Mutant: Sendable {
     }
   }
 
-  /// The files that the patch changes, relative to the package's folder.
+  /// The files that the patch changes, relative to the package's directory.
   package var paths: [String] {
     text.split(separator: "\n").filter { $0.hasPrefix("+++ b/") }.map {
       String($0.dropFirst(6).prefix { $0 != "\t" })
@@ -86,19 +88,19 @@ package struct Mutant: Sendable {
     // The program without a defect has no patch, and `git` rejects an empty one.
     guard !text.isEmpty else { return sources }
     let manager = FileManager.default
-    let folder = manager.temporaryDirectory.appendingPathComponent("faultline-patch-\(UUID().uuidString)")
-    defer { try? manager.removeItem(at: folder) }
+    let directory = manager.temporaryDirectory.appendingPathComponent("faultline-patch-\(UUID().uuidString)")
+    defer { try? manager.removeItem(at: directory) }
     var files = ["patch": text]
     for path in paths { files[path] = sources[path] }
     for (path, text) in files {
-      let file = folder.appendingPathComponent(path)
+      let file = directory.appendingPathComponent(path)
       try manager.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
       try Data(text.utf8).write(to: file)
     }
     // Within a repository, `git` would apply the patch to that.
     let git = try ChildProcess(
-      ["/usr/bin/env", "git", "-C", folder.path, "apply", "patch"], errors: .output,
-      environment: ["GIT_CEILING_DIRECTORIES": folder.deletingLastPathComponent().path, "GIT_DIR": nil])
+      ["/usr/bin/env", "git", "-C", directory.path, "apply", "patch"], errors: .output,
+      environment: ["GIT_CEILING_DIRECTORIES": directory.deletingLastPathComponent().path, "GIT_DIR": nil])
     let said = git.rest()
     guard git.wait().status == 0 else {
       let reason = said.prefix { $0 != "\n" }.trimmingPrefix("error: ")
@@ -106,7 +108,7 @@ package struct Mutant: Sendable {
     }
     var planted = sources
     for path in paths {
-      planted[path] = try String(contentsOf: folder.appendingPathComponent(path), encoding: .utf8)
+      planted[path] = try String(contentsOf: directory.appendingPathComponent(path), encoding: .utf8)
     }
     return planted
   }

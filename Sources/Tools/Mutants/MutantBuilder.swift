@@ -45,8 +45,8 @@ package final class MutantBuilder: Sendable {
 
   /// The path of the toolchain's `swift`; nil if there is none on the PATH.
   package static func toolchain() -> String? {
-    let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
-    return folders.map { "\($0)/swift" }.first { FileManager.default.isExecutableFile(atPath: $0) }
+    let directories = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
+    return directories.map { "\($0)/swift" }.first { FileManager.default.isExecutableFile(atPath: $0) }
   }
 
   /// Starts to build the mutants in this order, on a thread of its own.
@@ -73,12 +73,12 @@ package final class MutantBuilder: Sendable {
     let manager = FileManager.default
     if manager.isExecutableFile(atPath: executable) { return .built(executable: executable, seconds: nil) }
     let start = ContinuousClock.now
-    let log = "\(tree.folder)/\(mutant.id).log"
+    let log = "\(tree.directory)/\(mutant.id).log"
     do {
       try tree.settle(on: try mutant.planted(in: sources))
-      try manager.createDirectory(atPath: "\(tree.folder)/bin", withIntermediateDirectories: true)
+      try manager.createDirectory(atPath: "\(tree.directory)/bin", withIntermediateDirectories: true)
       // Without FAULTLINE_CI, because it turns warnings into errors, and a mutant may cause warnings.
-      let scratch = "\(tree.folder)/scratch"
+      let scratch = "\(tree.directory)/scratch"
       let child = try ChildProcess(
         [
           swift, "build", "-c", configuration.rawValue, "--product", "faultline", "-debug-info-format", "none",
@@ -98,9 +98,9 @@ package final class MutantBuilder: Sendable {
       try? manager.removeItem(atPath: partial)
       try manager.copyItem(atPath: "\(scratch)/\(configuration.rawValue)/faultline", toPath: partial)
       // Executables from earlier versions of the patch are no longer needed.
-      for name in try manager.contentsOfDirectory(atPath: "\(tree.folder)/bin")
+      for name in try manager.contentsOfDirectory(atPath: "\(tree.directory)/bin")
       where name.hasPrefix("\(mutant.id)-") && name.hasSuffix("-debug") == (configuration == .debug) {
-        if "\(tree.folder)/bin/\(name)" != partial { try manager.removeItem(atPath: "\(tree.folder)/bin/\(name)") }
+        if "\(tree.directory)/bin/\(name)" != partial { try manager.removeItem(atPath: "\(tree.directory)/bin/\(name)") }
       }
       try manager.moveItem(atPath: partial, toPath: executable)
     } catch {

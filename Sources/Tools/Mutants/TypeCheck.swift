@@ -6,18 +6,18 @@ import Foundation
 /// taken from an earlier build.
 package struct TypeCheck: Sendable {
   private let swiftc: String
-  /// The folder with the `*.swiftmodule` files of that build.
+  /// The directory with the `*.swiftmodule` files of that build.
   private let modules: String
   private let tree: WorkTree
 
-  /// - Parameter modules: the folder with the modules of a build of the same sources.
+  /// - Parameter modules: the directory with the modules of a build of the same sources.
   package init(swift: String, tree: WorkTree, modules: String) {
     swiftc = (swift as NSString).deletingLastPathComponent + "/swiftc"
     self.modules = modules
     self.tree = tree
   }
 
-  /// The package's name for the compiler: the name of its folder, with `_` for characters that are neither letters nor
+  /// The package's name for the compiler: the name of its directory, with `_` for characters that are neither letters nor
   /// digits.
   private var package: String {
     String((tree.home as NSString).lastPathComponent.lowercased().map { $0.isLetter || $0.isNumber ? $0 : "_" })
@@ -27,20 +27,20 @@ package struct TypeCheck: Sendable {
   package func complaint(of mutant: Mutant, in sources: [String: String]) throws -> String? {
     let planted = try mutant.planted(in: sources)
     let manager = FileManager.default
-    let place = "\(tree.folder)/check/\(mutant.id)"
+    let place = "\(tree.directory)/check/\(mutant.id)"
     try? manager.removeItem(atPath: place)
     defer { try? manager.removeItem(atPath: place) }
     // Modules come before those that import them. Programs are last.
     let order = ["Base/Primitives", "Base/Telemetry", "Base/Node", "Protocols/Raft", "Protocols/RaftHosting"]
-    let folders = Set(mutant.paths.map(Self.folder)).sorted {
+    let directories = Set(mutant.paths.map(Self.directory)).sorted {
       (order.firstIndex(of: $0) ?? order.count, $0) < (order.firstIndex(of: $1) ?? order.count, $1)
     }
-    for folder in folders {
-      let suffix = folder.hasPrefix("Programs/") ? "Program" : ""
-      let target = "Faultline\((folder as NSString).lastPathComponent)\(suffix)"
+    for directory in directories {
+      let suffix = directory.hasPrefix("Programs/") ? "Program" : ""
+      let target = "Faultline\((directory as NSString).lastPathComponent)\(suffix)"
       var files: [String] = []
       for (path, text) in planted.sorted(by: { $0.key < $1.key })
-      where path.hasPrefix("Sources/\(folder)/") && path.hasSuffix(".swift") {
+      where path.hasPrefix("Sources/\(directory)/") && path.hasSuffix(".swift") {
         let file = "\(place)/\(path)"
         try manager.createDirectory(
           atPath: (file as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
@@ -49,22 +49,22 @@ package struct TypeCheck: Sendable {
       }
       // If other modules are changed too, they are compiled against this changed module.
       let module = ["-emit-module", "-emit-module-path", "\(place)/\(target).swiftmodule"]
-      let mode = folders.count > 1 ? module : ["-typecheck"]
+      let mode = directories.count > 1 ? module : ["-typecheck"]
       if let complaint = try compile(target, files, mode, place) { return complaint }
     }
     return nil
   }
 
-  /// The folder of a file's module below `Sources`: `Protocols/Raft`.
-  private static func folder(of path: String) -> String {
+  /// The directory of a file's module below `Sources`: `Protocols/Raft`.
+  private static func directory(of path: String) -> String {
     path.split(separator: "/").dropFirst().prefix(2).joined(separator: "/")
   }
 
-  /// Compiler options for the folders with the package's module maps of system libraries.
+  /// Compiler options for the directories with the package's module maps of system libraries.
   private var systemLibraries: [String] {
     let sources = "\(tree.home)/Sources"
-    let folders = (try? FileManager.default.subpathsOfDirectory(atPath: sources)) ?? []
-    return folders.sorted().map { "\(sources)/\($0)" }
+    let directories = (try? FileManager.default.subpathsOfDirectory(atPath: sources)) ?? []
+    return directories.sorted().map { "\(sources)/\($0)" }
       .filter { FileManager.default.fileExists(atPath: "\($0)/module.modulemap") }.flatMap { ["-I", $0] }
   }
 

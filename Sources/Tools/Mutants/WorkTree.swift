@@ -4,18 +4,18 @@ import Foundation
 /// A copy of the package, into which one defect at a time is introduced. Each build reuses what the previous one
 /// compiled, except for the changed files.
 package struct WorkTree: Sendable {
-  /// The folder of the package itself, which is never changed.
+  /// The directory of the package itself, which is never changed.
   package let home: String
-  /// The folder for everything that belongs to mutants.
-  package let folder: String
+  /// The directory for everything that belongs to mutants.
+  package let directory: String
 
-  /// - Parameter home: a folder with `Package.swift` and `Sources`.
+  /// - Parameter home: a directory with `Package.swift` and `Sources`.
   package init(home: String) {
     self.home = home
-    folder = "\(home)/.build/mutants"
+    directory = "\(home)/.build/mutants"
   }
 
-  package var tree: String { "\(folder)/tree" }
+  package var tree: String { "\(directory)/tree" }
 
   /// Guides the optimizer. It is the only file among the sources that is not text.
   private static let profile = "Sources/release.profdata"
@@ -25,8 +25,8 @@ package struct WorkTree: Sendable {
     var sources: [String: String] = [:]
     let below = try FileManager.default.subpathsOfDirectory(atPath: "\(home)/Sources").map { "Sources/\($0)" }
     for path in ["Package.swift", "Package.resolved"] + below where path != Self.profile {
-      var isFolder: ObjCBool = false
-      guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isFolder), !isFolder.boolValue
+      var isDirectory: ObjCBool = false
+      guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isDirectory), !isDirectory.boolValue
       else { continue }
       sources[path] = try String(contentsOfFile: "\(home)/\(path)", encoding: .utf8)
     }
@@ -40,9 +40,9 @@ package struct WorkTree: Sendable {
     try manager.createDirectory(atPath: "\(tree)/Sources", withIntermediateDirectories: true)
     for path in (try? manager.subpathsOfDirectory(atPath: "\(tree)/Sources")) ?? []
     where files["Sources/\(path)"] == nil {
-      var isFolder: ObjCBool = false
-      _ = manager.fileExists(atPath: "\(tree)/Sources/\(path)", isDirectory: &isFolder)
-      if !isFolder.boolValue { try manager.removeItem(atPath: "\(tree)/Sources/\(path)") }
+      var isDirectory: ObjCBool = false
+      _ = manager.fileExists(atPath: "\(tree)/Sources/\(path)", isDirectory: &isDirectory)
+      if !isDirectory.boolValue { try manager.removeItem(atPath: "\(tree)/Sources/\(path)") }
     }
     for (path, text) in files.sorted(by: { $0.key < $1.key }) {
       let place = "\(tree)/\(path)"
@@ -60,7 +60,7 @@ package struct WorkTree: Sendable {
 
   // MARK: Names
 
-  /// The folders that cannot affect the verdict of a check.
+  /// The directories that cannot affect the verdict of a check.
   private static let indifferent = [
     "Live", "Library", "Tools", "Experiments/Reports", "Experiments/Pages", "Experiments/Results",
   ]
@@ -83,11 +83,11 @@ package struct WorkTree: Sendable {
   /// Copies the program without a defect, because its original file may be rebuilt in the meantime.
   package func keepCore(_ program: String) throws -> String {
     let place = executable(named: "core")
-    try FileManager.default.createDirectory(atPath: "\(folder)/bin", withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(atPath: "\(directory)/bin", withIntermediateDirectories: true)
     try? FileManager.default.removeItem(atPath: place)
     try FileManager.default.copyItem(atPath: program, toPath: place)
     return place
   }
 
-  package func executable(named name: String) -> String { "\(folder)/bin/\(name)" }
+  package func executable(named name: String) -> String { "\(directory)/bin/\(name)" }
 }

@@ -36,7 +36,8 @@ struct ClusterSettings: Hashable, Sendable {
   /// Why correct Raft servers cannot leave these contents on their disks; nil if they can.
   var impossibility: String? {
     for node in 0..<count {
-      let (log, name) = (log(of: node), Words.node(node))
+      let log = log(of: node)
+      let name = Words.node(node)
       if log.contains(0) || zip(log, log.dropFirst()).contains(where: { $0 > $1 }) {
         return "\(name)'s log has terms that fall; from 1 on they only rise"
       }
@@ -51,7 +52,8 @@ struct ClusterSettings: Hashable, Sendable {
   private var disagreement: String? {
     for left in 0..<count {
       for right in 0..<left {
-        let (mine, other) = (log(of: left), log(of: right))
+        let mine = log(of: left)
+        let other = log(of: right)
         guard let last = zip(mine, other).enumerated().filter({ $1.0 == $1.1 }).last?.offset else { continue }
         if mine[...last] != other[...last] {
           return "\(Words.node(right)) and \(Words.node(left)) agree at index \(last + 1) and not before it"

@@ -62,7 +62,8 @@ extension LineReader {
       selection.to = try endpoint()
     }
     if next.kind == .word, next.text != "all", Self.whole(next.text) == nil {
-      let (token, names) = (next, Message.scriptNames)
+      let token = next
+      let names = Message.scriptNames
       selection.kind = try? choice(names)
       if selection.kind == nil {
         let nodes = nodes > 0 ? "n1->n2, " : ""

@@ -19,7 +19,8 @@ package struct ServerState: Sendable {
   package let isUp: Bool
 
   init(_ server: ScriptedServer) {
-    let (raft, content) = (server.raft, server.content)
+    let raft = server.raft
+    let content = server.content
     id = raft.id.index
     term = content.state.term
     vote = content.state.vote?.index
@@ -47,7 +48,8 @@ package struct ServerState: Sendable {
     let entries = log.map { "[\($0.0),\($0.1)]" }.joined(separator: ",")
     let snapshot = snapshot.map { "\"snapshot\":[\($0.0),\($0.1)]," } ?? ""
     func names(_ nodes: [NodeID]) -> String { nodes.map { name($0.index) }.joined(separator: ",") }
-    let (old, next) = (configuration.outgoing, configuration.next)
+    let old = configuration.outgoing
+    let next = configuration.next
     let more =
       (old.isEmpty ? "" : ",\"outgoing\":[\(names(old))]") + (next.isEmpty ? "" : ",\"next\":[\(names(next))]")
     // Committed entries are applied in the same step, so both indices are equal.

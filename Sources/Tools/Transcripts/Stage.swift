@@ -170,7 +170,8 @@ struct Stage: Sendable {
 
   mutating func deliver(at place: Int) {
     let envelope = network.remove(at: place)
-    let (from, to) = (envelope.from, envelope.to)
+    let from = envelope.from
+    let to = envelope.to
     let name = "m\(envelope.number) (\(envelope.message.scriptName) from \(Words.node(from)))"
     guard servers[to].isUp, !cuts.contains([from, to]) else {
       tell("\(name) is lost: \(Words.node(to)) is \(servers[to].isUp ? "cut off from it" : "down")", .traffic)

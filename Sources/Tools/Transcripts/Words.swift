@@ -39,7 +39,8 @@ enum Words {
 
   /// Returns the number of a read. Each incarnation of a node numbers its reads from 1.
   static func ticket(_ ticket: ReadTicket) -> String {
-    let (incarnation, number) = (ticket >> 32, ticket & 0xFFFF_FFFF)
+    let incarnation = ticket >> 32
+    let number = ticket & 0xFFFF_FFFF
     return incarnation == 0 ? "\(number)" : "\(number) of life \(incarnation + 1)"
   }
 

@@ -55,7 +55,8 @@ package enum Gates {
 extension [Double] {
   /// The number of elements below `value`, or up to it if `inclusive`. The elements must be ascending.
   fileprivate func rank(of value: Double, inclusive: Bool) -> Int {
-    var (low, high) = (0, count)
+    var low = 0
+    var high = count
     while low < high {
       let middle = (low + high) / 2
       if self[middle] < value || inclusive && self[middle] == value { low = middle + 1 } else { high = middle }

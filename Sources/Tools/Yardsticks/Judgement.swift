@@ -96,7 +96,8 @@ package struct Judgement: Sendable {
   }
 
   private static func gates(_ each: Yardstick.Case, _ series: ElectionSeries, level: Double) -> [Finding] {
-    let (gate, published) = (each.gate, each.published)
+    let gate = each.gate
+    let published = each.published
     var findings: [Finding] = []
     if let most = gate.distance?.double {
       let distance = Gates.distance(series.durations, of: series.count, from: published.quantiles)

@@ -70,7 +70,10 @@ package struct Yardstick: Sendable {
     package var factor: UInt64?
 
     package init(distance: Ratio? = nil, mean: Ratio? = nil, median: Ratio? = nil, splitVote: SplitVote? = nil) {
-      (self.distance, self.mean, self.median, self.splitVote) = (distance, mean, median, splitVote)
+      self.distance = distance
+      self.mean = mean
+      self.median = median
+      self.splitVote = splitVote
     }
 
     package enum SplitVote: String, Hashable, Sendable, CaseIterable {

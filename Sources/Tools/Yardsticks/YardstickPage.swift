@@ -26,7 +26,7 @@ package struct YardstickPage: Sendable {
           \(command)
 
       Published experiments, reproduced by the scenarios of `scenarios/papers` and compared with the published figures in
-      `yardsticks`. [docs/yardsticks.md](../docs/yardsticks.md) explains the comparisons. Every case runs on \(rounds) of
+      `yardsticks`. [docs/internals/reference-experiments.md](../docs/internals/reference-experiments.md) explains the comparisons. Every case runs on \(rounds) of
       seeds; two figures separated by a slash are the results of the two ranges.
 
       \(judgements.map(section).joined(separator: "\n\n"))

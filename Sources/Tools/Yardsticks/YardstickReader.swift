@@ -34,7 +34,7 @@ package enum YardstickReader {
       try fields.optional("gate").map { field throws(ScenarioError) in try Yardstick.Gate.keys.read(field) }
       ?? .init()
     var cases: [Yardstick.Case] = []
-    let home = folder(of: path)
+    let home = directory(of: path)
     for element in try fields.required("cases").list("a list of cases") {
       let next = try read(element, of: fields, in: home, shared, settings)
       guard !cases.contains(where: { $0.name == next.name }) else {
@@ -71,7 +71,7 @@ package enum YardstickReader {
       trials: .elections(100_000), cases: [only], orders: [])
   }
 
-  private static func folder(of path: String) -> String {
+  private static func directory(of path: String) -> String {
     path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
   }
 
@@ -141,7 +141,8 @@ package enum YardstickReader {
 
   /// Rejects a gate for which the case has no published figure, because nothing could fail it.
   private static func refuseGatesWithoutFigures(_ read: Yardstick.Case, _ field: Field) throws(ScenarioError) {
-    let (gate, published) = (read.gate, read.published)
+    let gate = read.gate
+    let published = read.published
     let missing: String? =
       if gate.distance != nil, published.quantiles.isEmpty {
         "'ks' needs quantiles"
@@ -259,7 +260,7 @@ package enum YardstickReader {
 
   // MARK: Texts
 
-  /// Returns a path for display, without `.`, and with `..` resolved if a folder name precedes it.
+  /// Returns a path for display, without `.`, and with `..` resolved if a directory name precedes it.
   private static func normal(_ path: String) -> String {
     var parts: [Substring] = []
     for part in path.split(separator: "/", omittingEmptySubsequences: false) where part != "." {

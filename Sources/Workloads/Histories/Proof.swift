@@ -61,7 +61,8 @@ extension Proof {
   /// - Parameter calls: those of `history` that show it, in any order.
   package init(_ name: String, _ sentence: String, _ calls: [Call], in history: History) {
     let lines = Set(calls.map(\.place)).sorted().map { place in
-      let (call, entry) = (history.calls[place], history.operations[place])
+      let call = history.calls[place]
+      let entry = history.operations[place]
       let known = LinearizabilityExplanation.Line(history, place)
       let origin = history.origins.isEmpty ? nil : history.origins[place]
       let location = LinearizabilityExplanation.Line.location(

@@ -63,7 +63,8 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
     let (late, early) = (
       LinearizabilityExplanation.Line(history, place), LinearizabilityExplanation.Line(history, earlier)
     )
-    let (after, before) = (history.operations[place].index, history.operations[earlier].index)
+    let after = history.operations[place].index
+    let before = history.operations[earlier].index
     return
       "\(late.text) at log index \(after), although it had reached log index \(before) earlier: \(early.text)"
   }

@@ -13,7 +13,8 @@ extension Workload {
     -> HistoryVerdict<String>
   {
     typealias Answer = (server: Value, value: Value, from: Instant, until: Instant)
-    var (answers, requests) = ([[Value?]: [Answer]](), [[Value?]]())
+    var answers = [[Value?]: [Answer]]()
+    var requests = [[Value?]]()
     var open: [UInt64: HistoryEvent] = [:]
     // A read that has failed counts as missing until it is repeated with success.
     var missing: Set<[Value?]> = []

@@ -45,7 +45,8 @@ package struct FullSet: Workload {
   package func check(_ history: History) -> WorkloadVerdict {
     if case .violated(let anomaly) = set.check(history) { return .violated(anomaly) }
     let reads = history.calls.filter { $0.operation.function == .readSet && $0.isOK }.sorted { $0.call < $1.call }
-    var (elements, places) = ([Element](), [Value: Int]())
+    var elements = [Element]()
+    var places = [Value: Int]()
     for call in history.calls where call.operation.function == .addElement && call.outcome?.kind != .fail {
       if let place = places[call.operation.value ?? .null] {
         if call.end < elements[place].proof?.end ?? .max { elements[place].proof = call }

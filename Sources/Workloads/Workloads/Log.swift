@@ -86,7 +86,8 @@ private enum LogStep {
   case poll(Value)
 
   static func steps(of call: Call, _ outcome: Outcome?) -> [LogStep] {
-    let (operation, result) = (call.operation, outcome?.value ?? .null)
+    let operation = call.operation
+    let result = outcome?.value ?? .null
     if let key = operation.key {
       return [.send(key: "\(key)", message: operation.value ?? .null, offset: result.integer)]
     }
@@ -255,7 +256,8 @@ private struct KnownLogs {
 
   /// What shows only once the offsets of all messages are known.
   var verdict: WorkloadVerdict {
-    var (polled, unseen) = (0, 0)
+    var polled = 0
+    var unseen = 0
     for (key, log) in logs.sorted(by: { $0.key < $1.key }) {
       let known = log.messages.keys.sorted()
       for (from, offsets, call) in log.polls {

@@ -43,7 +43,8 @@ package struct Queue: Workload {
 
   package func check(_ history: History) -> WorkloadVerdict {
     // The elements form a multiset, since Jepsen's tests may enqueue a value again.
-    var (attempts, deliveries) = ([Value: Int](), [Value: [Call]]())
+    var attempts = [Value: Int]()
+    var deliveries = [Value: [Call]]()
     for (call, outcome) in history.events {
       let function = call.operation.function
       if function == .enqueue, outcome == nil, call.outcome?.kind != .fail {

@@ -62,7 +62,7 @@ package struct Register: Workload {
     guard isGenerated else { return [] }
     return [
       Key("mix", \.weights, Self.mix, "The share of each kind of operation. The shares must add up to 100 %.")
-        .page("scenarios.md#operations"),
+        .page("reference/scenarios.md#operations"),
       Key(
         "keys", \.distribution, .keys,
         "The number of different keys, or their distribution: `{uniform: {count: N}}` or `{zipf: {count: N, exponent: 0.99}}`."

@@ -43,7 +43,8 @@ extension Format<KeyDistribution> {
   package static var keys: Format {
     let count = Format<Int>.integer(1...1_000_000)
     let exponent = Format<Int>.thousandths(0, 5_000, "a number from 0 to 5")
-    let (uniform, zipf) = ("All keys are equally likely.", "Key k has the weight 1/kˢ, where s is the exponent.")
+    let uniform = "All keys are equally likely."
+    let zipf = "Key k has the weight 1/kˢ, where s is the exponent."
     return Format(
       read: { field throws(ScenarioError) in
         guard case .map = field.value.content else { return .uniform(count: try count.read(field)) }

@@ -409,21 +409,21 @@ bool accesses_files(long call);
 void report_accesses(const thread *);
 
 // names.c
-/// If the path begins with a link in `/proc` to an open directory, sets `folder` and returns the length of that part; otherwise 0.
-int descriptor_prefix(const char *name, int *folder);
-/// Finds a file as the thread would, from its descriptor `folder` or from AT_FDCWD. Returns a descriptor of the host with
+/// If the path begins with a link in `/proc` to an open directory, sets `directory` and returns the length of that part; otherwise 0.
+int descriptor_prefix(const char *name, int *directory);
+/// Finds a file as the thread would, from its descriptor `directory` or from AT_FDCWD. Returns a descriptor of the host with
 /// O_PATH, or a negative `errno`.
-int find_file(const thread *, int folder, const char *name, bool follows_links, struct stat *);
+int find_file(const thread *, int directory, const char *name, bool follows_links, struct stat *);
 /// A Unix socket has just been bound to this path.
 void note_bound_socket(thread *, pointer path);
 
 // bytecode.c
 /// Whether the file is Python source with a directory for bytecode beside it.
-bool is_compiled_source(const thread *, int folder, const char *path);
+bool is_compiled_source(const thread *, int directory, const char *path);
 bool is_bytecode_directory(const char *name);
 /// These redirect a call to VT_BYTECODE_CACHE. They return NATIVE if it is about another file.
-int64_t open_bytecode(thread *, int folder, const char *path, int flags, mode_t);
-int64_t rename_bytecode(thread *, int old_folder, pointer old, int new_folder, pointer new);
+int64_t open_bytecode(thread *, int directory, const char *path, int flags, mode_t);
+int64_t rename_bytecode(thread *, int old_directory, pointer old, int new_directory, pointer new);
 
 // status.c
 enum { ACCESSED = 1, MODIFIED = 2, CHANGED = 4, BORN = 8 };

@@ -1,4 +1,4 @@
-// The state of machines, and what the folders of this target offer each other. docs/architecture.md describes the design.
+// The state of machines, and what the directories of this target offer each other. docs/internals/architecture.md describes the design.
 
 #ifndef HOST_H
 #define HOST_H
@@ -380,8 +380,8 @@ typedef struct pending_sync {
   uint64_t number;
   /// Whether the program is told of an error.
   bool may_fail;
-  /// If the file is a folder: its inode, and its `changes` when the sync began.
-  inode *folder;
+  /// If the file is a directory: its inode, and its `changes` when the sync began.
+  inode *directory;
   uint64_t changes;
   /// The thread that waits, or the context of an asynchronous request.
   void *owner;
@@ -405,7 +405,7 @@ enum { LOOPBACK_INDEX = 1, ETHERNET_INDEX = 2 };
 // MARK: Machines
 
 struct vt_machine {
-  /// The process that starts programs, the memory that it shares with the host, and its root folder.
+  /// The process that starts programs, the memory that it shares with the host, and its root directory.
   pid_t init;
   struct launch *launch;
   int root;
@@ -418,15 +418,15 @@ struct vt_machine {
   struct timer *timers;
   pending_sync *syncs;
   struct aio_context *aio_contexts;
-  /// The working folder, with a slash at its end.
-  char *folder;
-  /// Search trees of `tsearch`: of `inode`, of the names that folders have listed, and of the approximations that were met.
+  /// The working directory, with a slash at its end.
+  char *directory;
+  /// Search trees of `tsearch`: of `inode`, of the names that directories have listed, and of the approximations that were met.
   void *inodes, *listed_names, *approximations;
   /// The listed names by their numbers, and the real cookies of inotify in the order in which programs have seen them.
   buffer names, cookies;
-  /// The sorted entries of the folder that was listed last.
+  /// The sorted entries of the directory that was listed last.
   struct {
-    const inode *folder;
+    const inode *directory;
     struct dirent64 **entries;
     int count;
   } listing;

@@ -24,7 +24,9 @@ package struct Estimate: Hashable, Sendable, Encodable {
   /// The interval of a share, by Wilson's score. It stays within 0 and 1, and is wide if there are few samples.
   package static func share(_ part: Int, of whole: Int) -> Estimate {
     guard whole > 0 else { return Estimate(value: 0, low: nil, high: nil) }
-    let (n, p, z) = (Double(whole), Double(part) / Double(whole), 1.959963984540054)
+    let n = Double(whole)
+    let p = Double(part) / Double(whole)
+    let z = 1.959963984540054
     let centre = (p + z * z / (2 * n)) / (1 + z * z / n)
     let half = z / (1 + z * z / n) * (p * (1 - p) / n + z * z / (4 * n * n)).squareRoot()
     // At the ends the bound is exactly 0 or 1, which the formula gives only up to rounding errors.

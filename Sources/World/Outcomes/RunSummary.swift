@@ -169,7 +169,7 @@ package struct RunSummary: Hashable, Sendable {
   package var service: [ServiceSlice] = []
   /// The command that repeats this run.
   package var replay = ""
-  /// The path of the scenario file as given on the command line; `artifacts` is the folder with the run's files. Both
+  /// The path of the scenario file as given on the command line; `artifacts` is the directory with the run's files. Both
   /// are part of the line for `--format json`, but not of `summary.json`, which does not depend on where it is stored.
   package var file: String?
   package var artifacts: String?

@@ -2,21 +2,21 @@ import FaultlineSystem
 import Foundation
 
 extension ProcessCommand {
-  /// The real folders that the command probably reads: those of the files that it or a variable names, or their
+  /// The real directories that the command probably reads: those of the files that it or a variable names, or their
   /// repositories, and the installations of the programs in `PATH`, such as a virtual environment of Python.
-  package var realFolders: [String] {
+  package var realDirectories: [String] {
     func parent(_ path: String) -> String { (path as NSString).deletingLastPathComponent }
     func exists(_ path: String) -> Bool { path.hasPrefix("/") && FileManager.default.fileExists(atPath: path) }
     let tooWide = ["/", "/tmp", environment["HOME"]]
     let variables = environment.filter { !["PATH", "HOME"].contains($0.key) }.values.filter(exists)
     let files = words.filter(exists).flatMap { [$0, ($0 as NSString).resolvingSymlinksInPath] }
     let searched = (environment["PATH"] ?? "").split(separator: ":").map(String.init).filter(exists)
-    let installations = (searched + files.map(parent).filter { $0.hasSuffix("/bin") }).map { folder in
-      tooWide.contains(parent(folder)) ? folder : parent(folder)
+    let installations = (searched + files.map(parent).filter { $0.hasSuffix("/bin") }).map { directory in
+      tooWide.contains(parent(directory)) ? directory : parent(directory)
     }
     let projects = files.map { file in
-      let folders = sequence(first: parent(file), next: parent).prefix { !tooWide.contains($0) }
-      return folders.first { exists($0 + "/.git") } ?? parent(file)
+      let directories = sequence(first: parent(file), next: parent).prefix { !tooWide.contains($0) }
+      return directories.first { exists($0 + "/.git") } ?? parent(file)
     }
     return (installations + projects + variables).map { absolutePath($0, in: "/") }
   }

@@ -75,7 +75,8 @@ final class Executable: Sendable {
   }
 
   func function(at address: UInt64) -> String? {
-    var (low, high) = (0, functions.count)
+    var low = 0
+    var high = functions.count
     while low < high {
       let middle = (low + high) / 2
       if functions[middle].addresses.lowerBound <= address { low = middle + 1 } else { high = middle }
@@ -188,7 +189,8 @@ struct FileBytes: Sendable {
     let (size, fields): (UInt64, UInt64) = isOld ? (8, start &+ 24) : (4, start &+ 32)
     let code =
       isOld ? 0 : self[start &+ 24] != 0 ? self[start &+ 24] : sections.first { $0.name == ".text" }?.address ?? 0
-    let (names, table) = (start &+ self[fields], start &+ self[fields &+ 32])
+    let names = start &+ self[fields]
+    let table = start &+ self[fields &+ 32]
     return (0..<min(self[start &+ 8], UInt64(data.count) / 8)).compactMap { number in
       let at = table &+ number * 2 * size
       let name = text(at: names &+ self[table &+ self[at &+ size, size] &+ size, 4])

@@ -6,7 +6,7 @@ import FaultlineStorage
 import FaultlineWorld
 import Foundation
 
-/// The disk of real processes. Their files are in a real folder, and a model follows each change to know what is durable.
+/// The disk of real processes. Their files are in a real directory, and a model follows each change to know what is durable.
 package final class HostedDisk {
   private struct Sync {
     /// The machine's number for it; nil if no thread waits for it.
@@ -23,7 +23,7 @@ package final class HostedDisk {
   /// How often the mapped files are compared with the model, so that old changes of them are written back too.
   private static let mappingInterval = Nanoseconds.seconds(5)
 
-  package let folder: NodeFolder
+  package let directory: NodeDirectory
   /// The volumes that other machines have too. Syncs and errors of their files are those of this disk.
   package var shared: [SharedVolume] = []
   /// nil if nothing can be lost in this run.
@@ -53,8 +53,8 @@ package final class HostedDisk {
   }
 
   /// - Parameter model: an empty one; nil if the power never fails.
-  package init(_ folder: NodeFolder, model: FileSystem?) {
-    self.folder = folder
+  package init(_ directory: NodeDirectory, model: FileSystem?) {
+    self.directory = directory
     empty = model
     makeDurable()
   }
@@ -78,7 +78,7 @@ package final class HostedDisk {
     forgetMappings()
     model = empty
     model?.clock = clock
-    if model != nil { nodes = folder.read(into: &model!) }
+    if model != nil { nodes = directory.read(into: &model!) }
   }
 
   /// The same while programs run.
@@ -91,21 +91,21 @@ package final class HostedDisk {
 
   /// Takes the files from the disk of a machine with another image. They are durable then.
   package func adopt(_ old: HostedDisk, of image: MachineImage) {
-    folder.adopt(old.folder, volumes: [MachineImage.workingFolder] + (image.container?.volumes ?? [:]).keys)
+    directory.adopt(old.directory, volumes: [MachineImage.workingDirectory] + (image.container?.volumes ?? [:]).keys)
     makeDurable()
   }
 
   /// Removes all files, as if the disk had been replaced.
   package func wipe(forSetup: Bool = false) {
-    folder.wipe()
+    directory.wipe()
     makeDurable()
     isBeingSetUp = forSetup
     if forSetup { model = nil }
   }
 
-  /// Creates or replaces a durable file in the working folder.
+  /// Creates or replaces a durable file in the working directory.
   package func create(_ name: String, _ text: String) throws {
-    let (inode, parent) = try folder.create(name, in: MachineImage.workingFolder, text)
+    let (inode, parent) = try directory.create(name, in: MachineImage.workingDirectory, text)
     guard let parent = nodes[parent],
       let node = model?.add(mode: S_IFREG | 0o600, content: SparseBytes(Array(text.utf8)))
     else { return }
@@ -124,8 +124,8 @@ package final class HostedDisk {
   /// Changes the files, and returns a sentence for each loss.
   package func losePower(keeping survival: Survival, mayLose: ((String) -> Bool)? = nil) -> [String] {
     guard let present = model else { return [] }
-    let state = present.crash(keeping: survival, base: folder.base, mayLose: mayLose)
-    folder.change(from: present, to: state)
+    let state = present.crash(keeping: survival, base: directory.base, mayLose: mayLose)
+    directory.change(from: present, to: state)
     makeDurable()
     return state.losses.map(\.sentence)
   }
@@ -155,15 +155,17 @@ package final class HostedDisk {
       return Int(dice.words.low % UInt64(bound))
     }
     let files = Set(model.names.values).sorted().filter { node in
-      let (path, file) = (model.path(of: node), model.files[node])
+      let path = model.path(of: node)
+      let file = model.files[node]
       let matches =
-        damage.path.map(folder.shown(path).isMatched(by:)) ?? folder.hasData(at: path)
+        damage.path.map(directory.shown(path).isMatched(by:)) ?? directory.hasData(at: path)
       return matches && file?.size ?? 0 > 0 && file.map { $0.mode & S_IFMT } == S_IFREG
     }
     guard !files.isEmpty else { return nil }
     // The damage is on the disk, so the earlier changes have to be there too.
     model.sync(nil, upTo: model.changes)
-    let (before, node) = (model, files[draw(below: files.count)])
+    let before = model
+    let node = files[draw(below: files.count)]
     var content = model.content(of: node)
     // Servers reserve large files, whose zeros nobody reads.
     let used = content.pages.keys.sorted()
@@ -187,9 +189,9 @@ package final class HostedDisk {
       what = "was removed"
     }
     model.update(node, to: content)
-    folder.change(from: before, to: model.crash(keeping: .everything))
+    directory.change(from: before, to: model.crash(keeping: .everything))
     makeDurable()
-    return "\(folder.shown(before.path(of: node))) \(what)"
+    return "\(directory.shown(before.path(of: node))) \(what)"
   }
 
   // MARK: Changes
@@ -203,7 +205,7 @@ package final class HostedDisk {
     }
   }
 
-  private func mayHave(_ name: vt_name) -> Bool { name.folder == 0 || nodes[name.folder] != nil }
+  private func mayHave(_ name: vt_name) -> Bool { name.directory == 0 || nodes[name.directory] != nil }
 
   private func apply(_ change: vt_change) {
     guard model != nil else { return }
@@ -233,14 +235,14 @@ package final class HostedDisk {
   }
 
   private func entry(_ name: vt_name) -> FileSystem.Entry? {
-    guard let text = name.name, let folder = nodes[name.folder] else { return nil }
-    return FileSystem.Entry([UInt8](UnsafeRawBufferPointer(start: text, count: strlen(text))), in: folder)
+    guard let text = name.name, let directory = nodes[name.directory] else { return nil }
+    return FileSystem.Entry([UInt8](UnsafeRawBufferPointer(start: text, count: strlen(text))), in: directory)
   }
 
   /// - Parameter only: nil stands for all files.
   private func readMappings(of only: FileSystem.Node? = nil, into model: inout FileSystem) {
     for (node, file) in mapped.sorted(by: <) where node == only ?? node && file >= 0 {
-      model.update(node, to: NodeFolder.content(of: file))
+      model.update(node, to: NodeDirectory.content(of: file))
     }
   }
 

@@ -57,7 +57,7 @@ package struct ProcessCommand: Hashable, Sendable {
   /// Whether it is the program under test, whose functions count for coverage.
   package var isCovered = false
   /// These are used only on a machine with a container image.
-  package var folder: String?
+  package var directory: String?
   package var account = ContainerImage.Account()
 
   package init(_ words: [String], environment: [String: String] = [:], shufflesThreads: Bool = false) {

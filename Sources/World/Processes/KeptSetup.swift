@@ -25,7 +25,11 @@ package struct KeptSetup: Sendable {
       var command = command
       command.words[0] = image.program(command.words[0], searching: command.environment["PATH"] ?? "") ?? ""
       command.shufflesThreads = false
-      (self.command, self.files, self.image, self.ip, self.limits) = (command, files, image, ip, limits)
+      self.command = command
+      self.files = files
+      self.image = image
+      self.ip = ip
+      self.limits = limits
       midnight = wall.nanoseconds - wall.nanoseconds % Nanoseconds.seconds(86_400).count
     }
   }
@@ -37,8 +41,8 @@ package struct KeptSetup: Sendable {
   package let duration: Nanoseconds
   package let output: [String]
   private let image: MachineImage
-  /// The disk, and then the temporary folders.
-  private let folders: [[NodeFolder.SavedFile]]
+  /// The disk, and then the temporary directories.
+  private let directories: [[NodeDirectory.SavedFile]]
 
   /// Returns nil if the command has to run on the node itself: if it fails, uses the network, takes long or makes hard links.
   package static func of(_ order: Order) -> KeptSetup? {
@@ -52,14 +56,16 @@ package struct KeptSetup: Sendable {
 
   private init?(_ order: Order) throws {
     image = order.image
-    let (network, observer) = (MachineNetwork(NetworkStack(ip: order.ip) { _ in true }), MachineObserver())
+    let network = MachineNetwork(NetworkStack(ip: order.ip) { _ in true })
+    let observer = MachineObserver()
     let machine = try VirtualMachine(image, network, limits: order.limits, observer)
     let disk = HostedDisk(image.disk(in: machine.root), model: nil)
     observer.disk = disk
     for (name, text) in order.files.sorted(by: <) { try disk.create(name, text) }
     let process = try machine.start(
       order.command, seed: avalanche(UInt64(order.ip)), hasInput: false, mergesOutput: true)
-    var (now, lines) = (Int64(0), [String]())
+    var now = Int64(0)
+    var lines = [String]()
     while true {
       let turn = machine.run(monotonic: now, wall: order.midnight + now)
       lines += process.takeText()
@@ -73,16 +79,16 @@ package struct KeptSetup: Sendable {
       guard let next = syncs.isEmpty ? turn.next : now, next <= Self.longest.count else { return nil }
       now = next
     }
-    let saved = Self.folders(of: machine, image).map { $0.save() }
+    let saved = Self.directories(of: machine, image).map { $0.save() }
     guard process.end == .exited(0), !saved.contains(where: \.hasLinks) else { return nil }
-    (duration, output, folders) = (Nanoseconds(now), lines, saved.map(\.files))
+    (duration, output, directories) = (Nanoseconds(now), lines, saved.map(\.files))
   }
 
-  private static func folders(of machine: VirtualMachine, _ image: MachineImage) -> [NodeFolder] {
-    [image.disk(in: machine.root)] + image.temporaryFolders(in: machine.root)
+  private static func directories(of machine: VirtualMachine, _ image: MachineImage) -> [NodeDirectory] {
+    [image.disk(in: machine.root)] + image.temporaryDirectories(in: machine.root)
   }
 
   package func restore(on machine: VirtualMachine) {
-    for (folder, files) in zip(Self.folders(of: machine, image), folders) { folder.restore(files) }
+    for (directory, files) in zip(Self.directories(of: machine, image), directories) { directory.restore(files) }
   }
 }

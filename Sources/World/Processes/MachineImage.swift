@@ -4,9 +4,9 @@ import FaultlineSystem
 import Foundation
 
 /// The file system with which an isolated machine starts: the installed software of the real machine, read-only, and empty
-/// folders for everything else, or else a container image. All that programs can write is on the simulated disk, except for the temporary folders.
+/// directories for everything else, or else a container image. All that programs can write is on the simulated disk, except for the temporary directories.
 package struct MachineImage: Hashable, Sendable {
-  /// A real file or folder that programs can read at another path.
+  /// A real file or directory that programs can read at another path.
   package struct Mount: Hashable, Sendable {
     let real: String
     let shown: String
@@ -24,17 +24,17 @@ package struct MachineImage: Hashable, Sendable {
     }
   }
 
-  package static let workingFolder = "/data"
-  /// The folders that are empty after a loss of power.
-  private static let temporaryFolders = ["/tmp", "/run"]
-  static let assertionFolder = "/run/assertions"
+  package static let workingDirectory = "/data"
+  /// The directories that are empty after a loss of power.
+  private static let temporaryDirectories = ["/tmp", "/run"]
+  static let assertionDirectory = "/run/assertions"
   /// A program that asks for some seconds without faults, if the machine `runsTemplates`.
   package static let quietProgram = "/dev/stop-faults"
   package static let environment = [
-    "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingFolder,
+    "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingDirectory,
     "USER": "faultline",
-    "LANG": "C.UTF-8", "TZ": "UTC", "ANTITHESIS_OUTPUT_DIR": assertionFolder,
-    "ANTITHESIS_SDK_LOCAL_OUTPUT": assertionFolder + "/sdk.jsonl",
+    "LANG": "C.UTF-8", "TZ": "UTC", "ANTITHESIS_OUTPUT_DIR": assertionDirectory,
+    "ANTITHESIS_SDK_LOCAL_OUTPUT": assertionDirectory + "/sdk.jsonl",
   ]
 
   let name: String
@@ -61,22 +61,22 @@ package struct MachineImage: Hashable, Sendable {
 
   package var hosts: [(name: String, ip: UInt32)] { zip(names, addresses).map { ($0, $1) } }
 
-  /// Whether a real folder can be mounted at this path. The others are there already, or belong to the machine itself.
+  /// Whether a real directory can be mounted at this path. The others are there already, or belong to the machine itself.
   package static func canMount(at path: String) -> Bool {
     let taken =
-      CommandWords.software + temporaryFolders + [
-        workingFolder, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run", "/var/lock",
+      CommandWords.software + temporaryDirectories + [
+        workingDirectory, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run", "/var/lock",
       ]
     return path.hasPrefix("/") && path == absolutePath(path, in: "/") && path != "/"
       && !taken.contains { path.isWithin($0) || $0.isWithin(path) }
   }
 
-  /// The mounts with which programs find these real files and folders at their own paths; nil if one of them would hide a
-  /// folder of the machine itself.
+  /// The mounts with which programs find these real files and directories at their own paths; nil if one of them would hide a
+  /// directory of the machine itself.
   package static func mounts(showing paths: [String]) -> [Mount]? {
     let needed = Set(paths).filter { path in !(CommandWords.software + ["/etc"]).contains(where: path.isWithin) }
     let hides = needed.contains { path in
-      let isBelow = ["/tmp/", "/var/tmp/", workingFolder + "/"].contains(where: path.hasPrefix)
+      let isBelow = ["/tmp/", "/var/tmp/", workingDirectory + "/"].contains(where: path.hasPrefix)
       return !isBelow && !canMount(at: path)
     }
     return hides ? nil : needed.sorted().map { Mount($0, at: $0) }
@@ -85,19 +85,19 @@ package struct MachineImage: Hashable, Sendable {
   /// The path of an executable file on the machine; nil if the image has none of this name.
   ///
   /// - Parameter root: that of the running machine, in which programs of a container can create further ones.
-  package func program(_ name: String, searching folders: String, in root: String? = nil) -> String? {
-    (name.contains("/") ? [name] : folders.split(separator: ":").map { "\($0)/\(name)" }).first { path in
+  package func program(_ name: String, searching directories: String, in root: String? = nil) -> String? {
+    (name.contains("/") ? [name] : directories.split(separator: ":").map { "\($0)/\(name)" }).first { path in
       let present = container == nil ? nil : root.flatMap { FileTree($0).realPath(of: path) }
       return (present ?? realPath(of: path)).map(CommandWords.isProgram) ?? false
     }
   }
 
-  /// The names in a folder as the machine starts with it, in alphabetical order.
-  package func names(in folder: String) -> [String] {
-    Set((realPath(of: folder).map(FileTree.names) ?? []) + (container?.addedNames(in: folder) ?? [])).sorted()
+  /// The names in a directory as the machine starts with it, in alphabetical order.
+  package func names(in directory: String) -> [String] {
+    Set((realPath(of: directory).map(FileTree.names) ?? []) + (container?.addedNames(in: directory) ?? [])).sorted()
   }
 
-  /// Where the real machine has a file that programs see at this path; nil if the path is not in a mounted folder.
+  /// Where the real machine has a file that programs see at this path; nil if the path is not in a mounted directory.
   package func realPath(of shown: String) -> String? {
     // With `..`, a path could leave its mount.
     let path = absolutePath(shown, in: "/")
@@ -123,24 +123,24 @@ package struct MachineImage: Hashable, Sendable {
   /// The paths of all entries, relative to the root. They belong to the machine, and no fault of its disk changes them.
   package var paths: Set<String> { Set(entries.map(\.path)) }
 
-  /// Removes what programs have written to the temporary folders of the machine with this root.
-  package func emptyTemporaryFolders(in root: String) {
-    for folder in temporaryFolders(in: root) { folder.wipe() }
+  /// Removes what programs have written to the temporary directories of the machine with this root.
+  package func emptyTemporaryDirectories(in root: String) {
+    for directory in temporaryDirectories(in: root) { directory.wipe() }
   }
 
-  func temporaryFolders(in root: String) -> [NodeFolder] {
+  func temporaryDirectories(in root: String) -> [NodeDirectory] {
     let entries = entries
     let paths = entries.map(\.path)
-    return entries.filter { $0.kind == VT_TEMPORARY }.map { "/" + $0.path }.map { folder in
-      let fixed = paths.filter { ("/" + $0).hasPrefix(folder + "/") }.map { String($0.dropFirst(folder.count)) }
-      return NodeFolder(path: root + folder, fixed: Set(fixed))
+    return entries.filter { $0.kind == VT_TEMPORARY }.map { "/" + $0.path }.map { directory in
+      let fixed = paths.filter { ("/" + $0).hasPrefix(directory + "/") }.map { String($0.dropFirst(directory.count)) }
+      return NodeDirectory(path: root + directory, fixed: Set(fixed))
     }
   }
 
   /// The disk of the machine with this root.
-  package func disk(in root: String) -> NodeFolder {
-    NodeFolder(
-      path: root, base: Self.workingFolder.dropFirst() + "/", fixed: paths, initial: container?.copies ?? [])
+  package func disk(in root: String) -> NodeDirectory {
+    NodeDirectory(
+      path: root, base: Self.workingDirectory.dropFirst() + "/", fixed: paths, initial: container?.copies ?? [])
   }
 
   /// A real path of the mounts that does not exist.
@@ -153,7 +153,7 @@ package struct MachineImage: Hashable, Sendable {
       "/etc/hostname": name + "\n",
       "/etc/resolv.conf": "nameserver 127.0.0.11\n",
       "/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\nprotocols: files\nservices: files\n",
-      "/etc/passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::\(Self.workingFolder):/bin/sh\n",
+      "/etc/passwd": "root:x:0:0::/root:/bin/sh\nfaultline:x:1000:1000::\(Self.workingDirectory):/bin/sh\n",
       "/etc/group": "root:x:0:\nfaultline:x:1000:\n",
       "/etc/machine-id": String(
         (name.utf8.reversed().map { String($0, radix: 16) }.joined() + String(repeating: "0", count: 32)).prefix(32)
@@ -185,7 +185,7 @@ package struct MachineImage: Hashable, Sendable {
     var paths: Set<String> = [""]
     func add(_ kind: vt_entry_kind, _ path: String, _ content: String = "") {
       guard paths.insert(path).inserted else { return }
-      add(VT_FOLDER, path.pathParts.dropLast().map { "/" + $0 }.joined())
+      add(VT_DIRECTORY, path.pathParts.dropLast().map { "/" + $0 }.joined())
       entries.append((kind, path.pathParts.joined(separator: "/"), content))
     }
     let manager = FileManager.default
@@ -194,13 +194,13 @@ package struct MachineImage: Hashable, Sendable {
       let link = try? manager.destinationOfSymbolicLink(atPath: path)
       add(link == nil ? VT_MOUNT : VT_LINK, path, link ?? path)
     }
-    for path in container == nil ? Self.temporaryFolders : ["/dev/shm", Self.assertionFolder] {
+    for path in container == nil ? Self.temporaryDirectories : ["/dev/shm", Self.assertionDirectory] {
       add(VT_TEMPORARY, path)
     }
-    add(VT_FOLDER, Self.assertionFolder)
+    add(VT_DIRECTORY, Self.assertionDirectory)
     add(VT_TEMPORARY, VT_BYTECODE_CACHE)
     if runsTemplates {
-      let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionFolder)/sdk.jsonl"#
+      let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionDirectory)/sdk.jsonl"#
       add(VT_FILE, Self.quietProgram, "#!/bin/sh\n\(line)\n")
     }
     add(VT_LIBRARY, VT_LIBRARY_PATH)
@@ -211,7 +211,7 @@ package struct MachineImage: Hashable, Sendable {
         add(VT_MOUNT, mount.shown, mount.real)
         continue
       }
-      add(VT_FOLDER, mount.shown)
+      add(VT_DIRECTORY, mount.shown)
       for name in FileTree.names(in: mount.real) where !mount.hides(name) {
         let link = try? manager.destinationOfSymbolicLink(atPath: "\(mount.real)/\(name)")
         add(link == nil ? VT_MOUNT : VT_LINK, "\(mount.shown)/\(name)", link ?? "\(mount.real)/\(name)")
@@ -225,22 +225,22 @@ package struct MachineImage: Hashable, Sendable {
     }
     for (path, text) in files where isOwn(path) { add(VT_FILE, path, text) }
     for (path, target) in Self.links where isOwn(path) { add(VT_LINK, path, target) }
-    for path in [Self.workingFolder, "/dev/pts", "/sys/block"] { add(VT_FOLDER, path) }
+    for path in [Self.workingDirectory, "/dev/pts", "/sys/block"] { add(VT_DIRECTORY, path) }
     guard container == nil else { return entries }
     if hostView.shows("/etc") {
-      // Relative links in the real folder still lead to the right places, since it is mounted at the same depth.
+      // Relative links in the real directory still lead to the right places, since it is mounted at the same depth.
       add(VT_MOUNT, "/.etc", "/etc")
       for name in FileTree.names(in: "/etc") { add(VT_LINK, "/etc/\(name)", "/.etc/\(name)") }
     }
-    for path in ["/var/log", "/var/lib", "/var/tmp"] { add(VT_FOLDER, path) }
+    for path in ["/var/log", "/var/lib", "/var/tmp"] { add(VT_DIRECTORY, path) }
     return entries
   }
 
-  /// Whether programs could not enter a folder that the scenario gives them, such as one that root has made with `mktemp -d`.
+  /// Whether programs could not enter a directory that the scenario gives them, such as one that root has made with `mktemp -d`.
   /// Its entries are then mounted one by one, and their own permissions count.
-  private static func isClosedToPrograms(_ folder: String) -> Bool {
+  private static func isClosedToPrograms(_ directory: String) -> Bool {
     var status = stat()
-    guard geteuid() == 0, stat(folder, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return false }
+    guard geteuid() == 0, stat(directory, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return false }
     return status.st_mode & 0o005 != 0o005
   }
 }

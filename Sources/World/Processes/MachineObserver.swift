@@ -240,7 +240,7 @@ extension vt_place {
   fileprivate var subject: String {
     guard let call else { return "a call" }
     let name = [.truncate: "truncation", .create: "creation", .remove: "removal"][call] ?? call.rawValue
-    let files = paths.map { $0 == "." ? "the working folder" : $0 }.joined(separator: " to ")
+    let files = paths.map { $0 == "." ? "the working directory" : $0 }.joined(separator: " to ")
     return files.isEmpty ? "a \(name)" : "the \(name) of \(files)"
   }
 }

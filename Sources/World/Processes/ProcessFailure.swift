@@ -179,7 +179,7 @@ package struct RecentOutput: Sendable {
     ),
     (
       #"(?i)no module named|cannot (find module|load such file|open shared object)|ENOENT|FileNotFoundError"#, nil,
-      "Of the real files, a node can read /usr, /opt, /etc and its `mounts`. A server also reads the folder of the scenario, and a Maelstrom node that of its program"
+      "Of the real files, a node can read /usr, /opt, /etc and its `mounts`. A server also reads the directory of the scenario, and a Maelstrom node that of its program"
     ),
   ].map { (TextPattern(known: $0), $1, $2) }
 

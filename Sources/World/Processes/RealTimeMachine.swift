@@ -23,14 +23,14 @@ package final class RealTimeMachine: HostedMachine {
   /// How often the simulation looks for output.
   private static let interval: Int64 = 1_000_000
 
-  private let folder: String
+  private let directory: String
   private let start: Start
   private weak var process: RealTimeProcess?
   private var startedFiles: [String] = []
 
-  /// - Parameter folder: the working folder.
-  package init(folder: String, since start: Start) {
-    self.folder = folder
+  /// - Parameter directory: the working directory.
+  package init(directory: String, since start: Start) {
+    self.directory = directory
     self.start = start
   }
 
@@ -38,7 +38,7 @@ package final class RealTimeMachine: HostedMachine {
     -> any HostedProcess
   {
     precondition(process == nil && hasInput && !mergesOutput, "only a node that reads its input runs in real time")
-    let started = try RealTimeProcess(command, folder: folder)
+    let started = try RealTimeProcess(command, directory: directory)
     process = started
     startedFiles += command.words
     return started
@@ -62,11 +62,11 @@ private final class RealTimeProcess: HostedProcess {
   private var unread: [UInt8] = []
   private(set) var end: ProcessEnd?
 
-  init(_ command: ProcessCommand, folder: String) throws {
+  init(_ command: ProcessCommand, directory: String) throws {
     process.executableURL = URL(fileURLWithPath: command.words[0])
     process.arguments = Array(command.words.dropFirst())
     process.environment = command.environment
-    process.currentDirectoryURL = URL(fileURLWithPath: folder)
+    process.currentDirectoryURL = URL(fileURLWithPath: directory)
     process.standardInput = input
     process.standardOutput = output.pipe
     process.standardError = errors.pipe

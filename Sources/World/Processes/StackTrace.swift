@@ -12,7 +12,9 @@ enum StackTrace {
       return pread(memory, &word, 8, Int(truncatingIfNeeded: address)) == 8 ? word : 0
     }
     let mappings = mappings(of: place.tid)
-    var (instruction, stack, frame) = (place.instruction, place.stack, place.frame)
+    var instruction = place.instruction
+    var stack = place.stack
+    var frame = place.frame
     var names: [String] = []
     for depth in 0..<4 * mostFrames where names.count < mostFrames {
       // A return address can be the first one after its function.
@@ -74,13 +76,16 @@ extension Executable {
 
   /// Follows the instructions of a frame description entry up to this distance from the start of its function.
   private func rule(of entry: UInt64, after distance: UInt64) -> FrameRule {
-    var (cursor, location) = (entry &+ 16, UInt64(0))
+    var cursor = entry &+ 16
+    var location = UInt64(0)
     func take(_ size: UInt64) -> UInt64 {
       cursor &+= size
       return bytes[cursor &- size, size]
     }
     @discardableResult func number() -> Int64 {
-      var (value, shift, byte) = (Int64(0), 0, UInt64(0x80))
+      var value = Int64(0)
+      var shift = 0
+      var byte = UInt64(0x80)
       while byte & 0x80 != 0, shift < 56 {
         byte = take(1)
         value |= Int64(byte & 0x7F) << shift
@@ -90,7 +95,8 @@ extension Executable {
     }
     func skipBlock() { cursor = UInt64(number()) &+ cursor }
     skipBlock()
-    var (rule, remembered) = (FrameRule(), [FrameRule]())
+    var rule = FrameRule()
+    var remembered = [FrameRule]()
     while cursor < entry &+ 4 &+ min(bytes[entry, 4], 1 << 20), location <= distance {
       switch take(1) {
       case let code where code >> 6 == 1: location += code & 63

@@ -5,7 +5,9 @@ import Foundation
 /// A process of a machine whose threads stand still. It is valid until the machine runs again.
 package struct StoppedProcess {
   /// The places of `rbp`, `rip` and `rsp` in `struct user_regs_struct`.
-  private static let (frame, instruction, stack) = (4, 16, 19)
+  private static let frame = 4
+  private static let instruction = 16
+  private static let stack = 19
   private static let pageSize = 4_096
 
   private let threads: [vt_thread]
@@ -36,14 +38,14 @@ package struct StoppedProcess {
     String(decoding: file("comm", of: thread).dropLast(), as: UTF8.self)
   }
 
-  /// Writes its core file into a folder. Returns its stacks, and the command that opens the file.
+  /// Writes its core file into a directory. Returns its stacks, and the command that opens the file.
   ///
   /// - Parameter image: nil if the process has the files of the real machine.
-  package func dump(into folder: String, _ image: MachineImage?) throws -> String {
-    let core = "\(folder)/core.\(number)"
+  package func dump(into directory: String, _ image: MachineImage?) throws -> String {
+    let core = "\(directory)/core.\(number)"
     // A file that programs have made is in the copy of the disk.
     func realPath(_ path: String) -> String {
-      image.map { $0.realPath(of: path) ?? "\(folder)/disk\(path)" } ?? path
+      image.map { $0.realPath(of: path) ?? "\(directory)/disk\(path)" } ?? path
     }
     try writeCore(to: core, realPath: realPath)
     return stacks + "  gdb \(realPath(executable)) \(core)\n\n"

@@ -31,14 +31,14 @@ package final class VirtualMachine: HostedMachine {
   /// - Parameter logsCalls: whether `takeCalls` returns the system calls.
   /// - Throws: `ProcessError` if this system does not allow it.
   package init(
-    folder: String, limits: MachineLimits = .init(), _ observer: MachineObserver = .init(), logsCalls: Bool = false
+    directory: String, limits: MachineLimits = .init(), _ observer: MachineObserver = .init(), logsCalls: Bool = false
   ) throws {
     network = nil
     self.observer = observer
-    tracker = AccessTracker(nil, workingDirectory: folder)
+    tracker = AccessTracker(nil, workingDirectory: directory)
     var settings = vt_settings()
     if let tracker { settings.tracker = tracker.callback }
-    machine = try Self.create(settings, folder: folder, limits, observer, logsCalls: logsCalls)
+    machine = try Self.create(settings, directory: directory, limits, observer, logsCalls: logsCalls)
   }
 
   /// A machine with its own files, name, user and sockets.
@@ -50,7 +50,7 @@ package final class VirtualMachine: HostedMachine {
   ) throws {
     self.observer = observer
     self.network = network
-    let tracker = AccessTracker(image, workingDirectory: MachineImage.workingFolder)
+    let tracker = AccessTracker(image, workingDirectory: MachineImage.workingDirectory)
     self.tracker = tracker
     let texts = CStrings()
     defer { extendLifetime(texts) }
@@ -72,19 +72,19 @@ package final class VirtualMachine: HostedMachine {
       settings.entry_count = entries.count
       settings.volume_store = volumeStore?.machine
       settings.is_container = image.container != nil
-      return try Self.create(settings, folder: MachineImage.workingFolder, limits, observer, logsCalls: logsCalls)
+      return try Self.create(settings, directory: MachineImage.workingDirectory, limits, observer, logsCalls: logsCalls)
     }
     tracker?.attach(root: root)
   }
 
   private static func create(
-    _ settings: vt_settings, folder: String, _ limits: MachineLimits, _ observer: MachineObserver, logsCalls: Bool
+    _ settings: vt_settings, directory: String, _ limits: MachineLimits, _ observer: MachineObserver, logsCalls: Bool
   )
     throws -> OpaquePointer
   {
-    try folder.withCString { folder in
+    try directory.withCString { directory in
       var settings = settings
-      settings.folder = folder
+      settings.directory = directory
       settings.patience = Int32(limits.patience)
       settings.most_threads = limits.threads
       settings.most_memory = Int(limits.memory)
@@ -108,7 +108,7 @@ package final class VirtualMachine: HostedMachine {
   }
 
   /// Why this system cannot run programs on virtual time; nil if it can.
-  package static let obstacle = failure { try VirtualMachine(folder: "/") }
+  package static let obstacle = failure { try VirtualMachine(directory: "/") }
   /// The same for isolated machines.
   package static let isolationObstacle = obstacle ?? failure { try withoutPeers() }
 

@@ -19,7 +19,7 @@ package final class VirtualProcess: HostedProcess {
       var settings = vt_command(
         arguments: lists.baseAddress, environment: lists.baseAddress! + command.words.count + 1, seed: seed,
         shuffles_threads: command.shufflesThreads, is_covered: command.isCovered, has_no_input: !hasInput,
-        merges_output: mergesOutput, folder: command.folder.flatMap(texts.keep), user: command.account.user,
+        merges_output: mergesOutput, directory: command.directory.flatMap(texts.keep), user: command.account.user,
         group: command.account.group)
       if let program = vt_start(machine.machine, &settings) { return program }
       let reason = String(cString: strerror(errno))

@@ -5,10 +5,10 @@ package protocol MachineAccess: AnyObject {
   /// - Parameter words: a program and its arguments.
   /// - Returns: nil unless the host is a server or a client.
   func attach(_ words: [String], to process: Int) -> (any AttachedCommand)?
-  /// Writes the stacks and a core file of each process, and a copy of the disk, into a folder. Returns the stacks.
-  func dump(_ process: Int, into folder: String) throws -> String
+  /// Writes the stacks and a core file of each process, and a copy of the disk, into a directory. Returns the stacks.
+  func dump(_ process: Int, into directory: String) throws -> String
   /// Does the same from now on for each process that crashes, and keeps the disk from before and after each crash of the host.
-  func dumpCrashes(of process: Int, into folder: String)
+  func dumpCrashes(of process: Int, into directory: String)
 }
 
 /// A command that the user runs on a machine.

@@ -83,8 +83,8 @@ package protocol ProcessSettings: VariedSettings {
   var isRealTime: Bool { get }
   /// Why they do although the scenario does not ask for it; nil if they do not.
   var realTimeReason: String? { get }
-  /// The settings as a scenario file in this folder has them: with relative paths, so that it can be used on another machine.
-  func portable(in folder: String) -> Self
+  /// The settings as a scenario file in this directory has them: with relative paths, so that it can be used on another machine.
+  func portable(in directory: String) -> Self
   /// Rejects a place at which these programs cannot be halted.
   func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError)
 }

@@ -71,7 +71,8 @@ extension Simulation {
   /// - Precondition: neither simulation has run. The companion's plan has the same faults, and `isCompanion`.
   package mutating func attach(_ companion: some Companion) {
     precondition(events == 0 && companion.simulation.plan.isCompanion)
-    (self.companion, hasCompanion) = (companion, true)
+    self.companion = companion
+    hasCompanion = true
     scheduleCompanion()
   }
 
@@ -161,7 +162,8 @@ extension Companion {
   func add(to recording: inout Recording, at now: Instant) {
     var ended = simulation
     ended.advanceClock(to: now)
-    let (own, shared) = (ended.recording(), recording.processes.count)
+    let own = ended.recording()
+    let shared = recording.processes.count
     (recording.processes, recording.clockDrifts) = (own.processes, own.clockDrifts)
     for (place, fault) in own.faults.enumerated() {
       recording.faults[place].effects = zip(recording.faults[place].effects, fault.effects).map(+)
@@ -174,7 +176,8 @@ extension Companion {
 
   /// Adds the companion's details to those of the program's processes, and its own hosts to the list.
   func inspect(besides processes: [Inspection.Process], at now: Instant) -> [Inspection.Process] {
-    var (present, processes) = (simulation, processes)
+    var present = simulation
+    var processes = processes
     present.advanceClock(to: now)
     for index in processes.indices {
       processes[index].details += present.program(index).details.map { ($0.name.description, $0.value.description) }

@@ -30,7 +30,7 @@ extension LinkChange {
       "The maximum size of the messages that wait for transmission on a link. Further ones are dropped. Only with `bandwidth`."
     )
     Key("setup", \.setup, .distribution, "The time that it takes to open a connection for a stream.")
-      .page("calls.md#a-connection")
+      .page("reference/calls.md#a-connection")
     Key(
       "setup_timeout", \.setupTimeout, .positiveDuration,
       "How long a host tries to open a connection across a partition before it gives up. Only with `setup` or `setup_failure`."
@@ -39,7 +39,7 @@ extension LinkChange {
     Key(
       "reconnect", \.reconnect, Backoff.keys(.ofConnections).format,
       "The backoff after failed attempts to open a connection. Only with `setup` or `setup_failure`."
-    ).page("calls.md#a-connection").listing(Backoff.keys(.ofConnections))
+    ).page("reference/calls.md#a-connection").listing(Backoff.keys(.ofConnections))
   }
 }
 
@@ -125,7 +125,8 @@ extension Backoff {
   }
 
   package mutating func check(_ fields: FieldReader, _ usual: Backoff) throws(ScenarioError) {
-    let (first, last) = (fields.optional("initial"), fields.optional("max"))
+    let first = fields.optional("initial")
+    let last = fields.optional("max")
     if last == nil {
       let relation = usual.longest.count / usual.initial.count
       let scaled = min(UInt128(initial.count) * UInt128(relation), UInt128(Units.longestDuration.count))

@@ -83,7 +83,8 @@ extension Simulation {
 
   /// A message has reached a process that is down.
   @usableFromInline mutating func refuse(_ delivery: Delivery<P.Message>) {
-    let (number, target) = (Int(delivery.link), Int(delivery.to))
+    let number = Int(delivery.link)
+    let target = Int(delivery.to)
     drop(.processDown)
     if links.links[number].profile.transport == .stream { reset(number, .processDown) }
     guard let answer = plan.system?.refusal(of: delivery.message, by: target) else { return }

@@ -57,7 +57,8 @@ import FaultlineTelemetry
   func history(endingAt end: Instant, _ request: (UInt64) -> some RecordedOperation) -> [HistoryEvent] {
     var events: [HistoryEvent] = []
     events.reserveCapacity(lines.count + open.count)
-    var (responses, lost) = (responses.all.makeIterator(), 0)
+    var responses = responses.all.makeIterator()
+    var lost = 0
     var names: [UInt64: StaticText] = [:]
     for line in lines.all {
       var name = line.fact == .invoked ? nil : names.removeValue(forKey: line.number)

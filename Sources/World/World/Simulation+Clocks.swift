@@ -13,7 +13,9 @@ extension Simulation {
 
   /// Sets the drift, slew and freezing of a host's clocks.
   mutating func runClocks(of index: Int, _ state: HostState) {
-    let (drift, slew, frozen) = (state.drift, state.slew, state.clocksAreFrozen)
+    let drift = state.drift
+    let slew = state.slew
+    let frozen = state.clocksAreFrozen
     let clock = clocks[index]
     guard (drift, slew, frozen) != (clock.drift, clock.slew, clock.isFrozen) else { return }
     guard (drift, frozen) != (clock.drift, clock.isFrozen) else {

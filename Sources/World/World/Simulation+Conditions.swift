@@ -66,7 +66,8 @@ extension Simulation {
 
   /// The active faults that keep messages of one process from reaching the other.
   package func faults(from: Int, to: Int) -> [ActingFault] {
-    let (from, to) = (processes[from].endpoint.host, processes[to].endpoint.host)
+    let from = processes[from].endpoint.host
+    let to = processes[to].endpoint.host
     return faults.active.filter { active in
       guard active.acts(from: from, to: to) else { return false }
       let fault = active.action.fault

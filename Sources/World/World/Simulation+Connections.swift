@@ -45,7 +45,8 @@ extension Simulation {
 
   /// Tries to open a connection, which fails across a cut, and if the other process is down.
   private mutating func dial(_ number: Int, _ back: Link, for context: TraceContext?) -> Bool {
-    let (link, profile) = (links.links[number], links.links[number].profile)
+    let link = links.links[number]
+    let profile = links.links[number].profile
     let ends = Entities(UInt64(link.from.rawValue), UInt64(link.to.rawValue))
     let ordinal = UInt64(link.connectAttempts)
     links.links[number].connectAttempts &+= 1
@@ -94,7 +95,8 @@ extension Simulation {
     guard wasOpen else { return }
     closeReverse(of: number, reason)
     links.links[number].state = .closed
-    let (from, to) = (links.links[number].from, links.links[number].to)
+    let from = links.links[number].from
+    let to = links.links[number].to
     let back = links.find(from: to, to: from) ?? addLink(from: to, to: from)
     guard !links.links[back].isCut, !links.links[back].isHeld else { return }
     let ordinal = UInt64(links.links[number].resets)

@@ -109,7 +109,8 @@ extension Simulation {
         faults.noteSpared(min(count, stored) - done, of: host, by: Int32(fault))
         break
       }
-      let (key, occurrence) = (Entities(UInt64(choiceKey.fault), UInt64(index) << 32 | number), choiceKey.number)
+      let key = Entities(UInt64(choiceKey.fault), UInt64(index) << 32 | number)
+      let occurrence = choiceKey.number
       let file = files[Int(choices.choose(.damagedFile, key, UInt64(occurrence), below: UInt64(files.count)))]
       let content = processes[index].disk.files.durable[file]
       let place = choices.choose(.damagedRecord, key, UInt64(occurrence), below: UInt64(content.count))

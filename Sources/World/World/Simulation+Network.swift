@@ -35,7 +35,9 @@ extension Simulation {
         processes[index].held.append(send)
         kept += 1
       } else {
-        let (to, context, mark) = (send.to, send.context, plan.digests ? send.message.mark : 0)
+        let to = send.to
+        let context = send.context
+        let mark = plan.digests ? send.message.mark : 0
         transmit(send.takeMessage(), from: index, to: to, mark: mark, context)
       }
     }
@@ -149,7 +151,8 @@ extension Simulation {
   ) -> Bool {
     let number = Int(delivery.link)
     let profile = links.links[number].profile
-    let (from, to) = (links.links[number].from, links.links[number].to)
+    let from = links.links[number].from
+    let to = links.links[number].to
     if choices.choose(.filter, key, ordinal, chance: profile.drop) {
       drop(.filtered)
       faults.credit(.messagesFiltered, from: from, to: to, kind: kind)

@@ -24,7 +24,8 @@ extension Simulation {
       processes[Int(delivery.to)].program.prefetch(for: delivery.message)
     }
     if case .delivery(let delivery)? = queue.peek(ahead: 0) {
-      let (from, to) = (NodeID(UInt32(delivery.from)), NodeID(UInt32(delivery.to)))
+      let from = NodeID(UInt32(delivery.from))
+      let to = NodeID(UInt32(delivery.to))
       if let next = processes[to.index].program.prefetchAgain(for: delivery.message, from: from) {
         links.prefetch(from: to, to: next)
       }

@@ -159,7 +159,8 @@ extension Simulation {
     advanceWork(of: index)
     advanceLeak(of: index)
     let elapsed = now - resources[index].readAt
-    let (own, load) = (resources[index].worked, resources[index].loaded)
+    let own = resources[index].worked
+    let load = resources[index].loaded
     let reading = ResourceReading(
       busy: min(HostResources.whole, (own + load).millionths(of: elapsed)), own: own.millionths(of: elapsed),
       memory: memory(of: index), limit: plan.resources.limit)

@@ -148,7 +148,8 @@ package enum EventRecording: Sendable {
   mutating func handleWaiting(from sender: Int, by process: Int) {
     let message = takeWaiting(of: process, from: sender)
     guard message > 0 else { return }
-    let (place, last) = (Int(message) - 1, trace.events.count - 1)
+    let place = Int(message) - 1
+    let last = trace.events.count - 1
     if trace.messages[place].endIn == event {
       trace.messages[place].outcome = .delivered
     } else if trace.events[last].kind == .other

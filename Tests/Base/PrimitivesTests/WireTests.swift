@@ -21,7 +21,11 @@ struct WireTests {
     }
 
     init(kind: UInt8, term: UInt32, index: UInt64, key: [UInt8], value: [UInt8]) {
-      (self.kind, self.term, self.index, self.key, self.value) = (kind, term, index, key, value)
+      self.kind = kind
+      self.term = term
+      self.index = index
+      self.key = key
+      self.value = value
     }
 
     init(_ bytes: [UInt8]) throws(WireError) {

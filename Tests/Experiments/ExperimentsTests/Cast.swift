@@ -15,9 +15,9 @@ enum Shelf {
     "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "hunt-identity", "field", "identity",
   ]
   .flatMap {
-    folder in
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/scenarios/\(folder)")) ?? []
-    return names.filter { $0.hasSuffix(".yaml") }.sorted().map { "\(folder)/\($0)" }
+    directory in
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/scenarios/\(directory)")) ?? []
+    return names.filter { $0.hasSuffix(".yaml") }.sorted().map { "\(directory)/\($0)" }
   }
 
   static func read(_ path: String, _ settings: (String, String)...) throws -> Scenario {

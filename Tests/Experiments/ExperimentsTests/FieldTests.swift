@@ -20,11 +20,11 @@ struct FieldTests {
 
   @Test("Every field scenario links to the report it reproduces")
   func sources() throws {
-    let folder = "\(Shelf.root)/scenarios/field"
-    let names = try FileManager.default.subpathsOfDirectory(atPath: folder).filter { $0.hasSuffix(".yaml") }
+    let directory = "\(Shelf.root)/scenarios/field"
+    let names = try FileManager.default.subpathsOfDirectory(atPath: directory).filter { $0.hasSuffix(".yaml") }
     #expect(names.count >= 14)
     for name in names {
-      let text = try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
+      let text = try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8)
       #expect(text.hasPrefix("# Reported in https://"), "\(name)")
     }
   }

@@ -153,7 +153,8 @@ struct ShrinkTests {
 
   @Test("The number of parallel jobs does not change the result")
   func jobs() throws {
-    var (one, three) = (try shrinker(Self.text, jobs: 1), try shrinker(Self.text, jobs: 3))
+    var one = try shrinker(Self.text, jobs: 1)
+    var three = try shrinker(Self.text, jobs: 3)
     one.shrink()
     three.shrink()
     #expect(one.scenario == three.scenario)

@@ -4,17 +4,17 @@ import Testing
 
 @Suite("Run store")
 struct StoreTests {
-  /// Runs `body` with a temporary folder, which is removed afterward.
+  /// Runs `body` with a temporary directory, which is removed afterward.
   static func within(_ body: (String) throws -> Void) throws {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    try body(folder)
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    try body(directory)
   }
 
   static let digest = "0123456789abcdef0123456789abcdef"
 
-  @Test("A run's folder is named after its scenario, seed and digest, and no other files are left")
+  @Test("A run's directory is named after its scenario, seed and digest, and no other files are left")
   func writes() throws {
     try Self.within { root in
       let store = RunStore(root: root)
@@ -41,10 +41,11 @@ struct StoreTests {
     }
   }
 
-  @Test("Files that users added to a run's folder are kept if the run is stored again")
+  @Test("Files that users added to a run's directory are kept if the run is stored again")
   func keepsOthers() throws {
     try Self.within { root in
-      let (store, manager) = (RunStore(root: root), FileManager.default)
+      let store = RunStore(root: root)
+      let manager = FileManager.default
       let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
       try manager.createDirectory(atPath: "\(place)/mine/deep", withIntermediateDirectories: true)
       for path in ["smallest.yaml", "notes.txt", "mine/deep/a"] {
@@ -64,7 +65,8 @@ struct StoreTests {
   @Test("A run that a killed process had moved aside is restored")
   func movedAside() throws {
     try Self.within { root in
-      let (store, manager) = (RunStore(root: root), FileManager.default)
+      let store = RunStore(root: root)
+      let manager = FileManager.default
       let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
       try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(place)/notes.txt"))
       try manager.moveItem(atPath: place, toPath: "\(root)/s/.7-01234567.old")
@@ -77,9 +79,10 @@ struct StoreTests {
   @Test("A symbolic link at a run's path is replaced, not followed")
   func symbolicLink() throws {
     try Self.within { root in
-      let (store, manager) = (RunStore(root: root), FileManager.default)
-      for folder in ["s", "elsewhere"] {
-        try manager.createDirectory(atPath: "\(root)/\(folder)", withIntermediateDirectories: true)
+      let store = RunStore(root: root)
+      let manager = FileManager.default
+      for directory in ["s", "elsewhere"] {
+        try manager.createDirectory(atPath: "\(root)/\(directory)", withIntermediateDirectories: true)
       }
       try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(root)/elsewhere/notes.txt"))
       try manager.createSymbolicLink(atPath: "\(root)/s/7-01234567", withDestinationPath: "\(root)/elsewhere")

@@ -27,7 +27,9 @@ struct TraceTests {
     let counts = result.recording.messages
     #expect(trace.events.count == Int(result.events))
     #expect(trace.processes == result.recording.processes)
-    var (sent, delivered, copies) = (UInt64(0), UInt64(0), UInt64(0))
+    var sent = UInt64(0)
+    var delivered = UInt64(0)
+    var copies = UInt64(0)
     var dropped = [UInt64](repeating: 0, count: DropReason.allCases.count)
     for message in trace.messages {
       if message.isCopy { copies += 1 } else { sent += 1 }

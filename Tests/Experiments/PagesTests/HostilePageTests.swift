@@ -40,7 +40,7 @@ struct HostilePageTests {
       }, trace: .failure(.init("there is no tape")))
   }
 
-  @Test("Text from a run's folder cannot insert tags or attributes into its page or drawings")
+  @Test("Text from a run's directory cannot insert tags or attributes into its page or drawings")
   func run() throws {
     let record = try Self.record(Self.poison)
     #expect(record.lacking.count == 1, "\(record.lacking)")
@@ -51,7 +51,7 @@ struct HostilePageTests {
     }
   }
 
-  @Test("Text from a run's folder cannot insert control characters, lines or replay commands")
+  @Test("Text from a run's directory cannot insert control characters, lines or replay commands")
   func terminal() throws {
     let record = try Self.record("x\\u001b]0;title\\u0007\\u009b31m\\n  replay: ./faultline run y")
     let text = RunText(record).text
@@ -70,9 +70,9 @@ struct HostilePageTests {
   func literals() throws {
     let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent("Sources").path
-    for folder in ["\(sources)/Experiments/Pages", "\(sources)/Experiments/Results"] {
-      for name in try FileManager.default.contentsOfDirectory(atPath: folder) where name.hasSuffix(".swift") {
-        let text = try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
+    for directory in ["\(sources)/Experiments/Pages", "\(sources)/Experiments/Results"] {
+      for name in try FileManager.default.contentsOfDirectory(atPath: directory) where name.hasSuffix(".swift") {
+        let text = try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8)
         #expect(name == "Markup.swift" || !text.contains("stringLiteral"), "\(name)")
       }
     }

@@ -83,7 +83,8 @@ struct RowsDrawingTests {
         (name: "told", measured: [(0.5, "half"), (7, "beyond")], expected: nil),
       ]))
     let places = svg.matches(of: /<circle class="point" cx="([0-9.]+)"/).compactMap { Double($0.output.1) }
-    let (low, high) = (places[0], places[1])
+    let low = places[0]
+    let high = places[1]
     #expect(places == [low, high, (low + high) / 2, high])
     #expect(svg.matches(of: /class="median"/).count == 1)
     #expect(svg.matches(of: /class="band"/).count == 1)

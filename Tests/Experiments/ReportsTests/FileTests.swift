@@ -92,7 +92,8 @@ struct FileTests {
     let line = try JSONReader.read(summary.summaryLine())
     #expect(line["artifacts"]?.string == "results/runs/leader-crash/7-01234567")
     #expect(line["file"]?.string == summary.file)
-    (summary.file, summary.artifacts) = (nil, nil)
+    summary.file = nil
+    summary.artifacts = nil
     #expect(try JSONReader.read(summary.summaryLine()) == JSONReader.read(summary.summaryJSON()))
     #expect(lines(summary.summaryLine()).count == 1)
     #expect(text(summary.summaryJSON()).hasPrefix("{\n  \"scenario\": \"leader-crash\",\n"))

@@ -46,7 +46,8 @@ enum Fixture {
     summary.messages.delivered = 119_870
     summary.messages.dropped = 461
     (summary.operations.invoked, summary.operations.ok) = (8_012, 7_890)
-    (summary.operations.fail, summary.operations.info) = (22, 100)
+    summary.operations.fail = 22
+    summary.operations.info = 100
     summary.expectations = [
       .init(name: "safety", outcome: .held, detail: "no invariant was violated in 241,120 events"),
       .init(name: "recovers within 2s", outcome: .held, detail: "1.24 s after the last heal"),

@@ -19,7 +19,10 @@ struct TerminalTests {
     hostile.measures.append(
       Measure(name: String(repeating: "long_", count: 20), unit: "1", count: 2, values: [1, 1, 1, 1, 1, 2]))
     var bare = Fixture.summary()
-    (bare.expectations, bare.measures, bare.faults, bare.service) = ([], [], [], [])
+    bare.expectations = []
+    bare.measures = []
+    bare.faults = []
+    bare.service = []
     bare.operations = .init()
     bare.artifacts = nil
     let runs = [Fixture.summary(), Fixture.violation(), hostile, bare]

@@ -7,9 +7,9 @@ import Testing
 @Suite("Comparing two sweeps")
 struct ComparisonTests {
   private func gate(_ text: String, slower: Double) throws -> [SweepComparison.Gate] {
-    try Sets.within { folder in
+    try Sets.within { directory in
       let comparison = try Comparison.of(
-        Sets.make("\(folder)/a"), Sets.make("\(folder)/b", slower: slower))
+        Sets.make("\(directory)/a"), Sets.make("\(directory)/b", slower: slower))
       let threshold = try #require(Threshold(text) { $0 == "50us" ? Nanoseconds(50_000) : nil })
       return try threshold.gates(comparison, path: "b")
     }
@@ -17,8 +17,8 @@ struct ComparisonTests {
 
   @Test("An artificial regression is found with its size, and no other difference is reported")
   func planted() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let comparison = try Comparison.of(Sets.make("\(folder)/a"), Sets.make("\(folder)/b", slower: 0.1))
+    try Sets.within { (directory: String) throws -> Void in
+      let comparison = try Comparison.of(Sets.make("\(directory)/a"), Sets.make("\(directory)/b", slower: 0.1))
       let worse = comparison.differences.filter { $0.change == .worse }
       #expect(Set(worse.map(\.measure)) == ["client_latency"])
       #expect(worse.count == 12)
@@ -26,7 +26,8 @@ struct ComparisonTests {
       for difference in worse {
         #expect(abs((difference.relative ?? 0) - 0.1) < 1e-9)
         #expect(difference.adjusted < 0.001 && difference.sign < 1e-9)
-        let (low, high) = (try #require(difference.mean.low), try #require(difference.mean.high))
+        let low = try #require(difference.mean.low)
+        let high = try #require(difference.mean.high)
         #expect(low > 0 && low < difference.mean.value && high > difference.mean.value)
       }
     }
@@ -34,8 +35,8 @@ struct ComparisonTests {
 
   @Test("A result set compared with itself shows no differences")
   func same() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let set = try Sets.make("\(folder)/a")
+    try Sets.within { (directory: String) throws -> Void in
+      let set = try Sets.make("\(directory)/a")
       let comparison = try Comparison.of(set, set)
       #expect(comparison.differences.allSatisfy { $0.change == .same && $0.wilcoxon == 1 && $0.mean.value == 0 })
       #expect(comparison.verdicts.allSatisfy { $0.pairs == 40 && $0.broken == 0 && $0.mended == 0 })
@@ -44,8 +45,8 @@ struct ComparisonTests {
 
   @Test("Lower latency is reported as an improvement")
   func better() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let comparison = try Comparison.of(Sets.make("\(folder)/a"), Sets.make("\(folder)/b", slower: -0.2))
+    try Sets.within { (directory: String) throws -> Void in
+      let comparison = try Comparison.of(Sets.make("\(directory)/a"), Sets.make("\(directory)/b", slower: -0.2))
       #expect(comparison.differences.filter { $0.change == .better }.count == 12)
     }
   }
@@ -68,9 +69,9 @@ struct ComparisonTests {
 
   @Test("Newly failing seeds are counted, and the first is shown with the command to replay it")
   func failures() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let before = try Sets.make("\(folder)/a") { seed, _ in seed != 5 }
-      let after = try Sets.make("\(folder)/b") { seed, _ in seed != 5 }
+    try Sets.within { (directory: String) throws -> Void in
+      let before = try Sets.make("\(directory)/a") { seed, _ in seed != 5 }
+      let after = try Sets.make("\(directory)/b") { seed, _ in seed != 5 }
       for (set, verdict) in [(before, nil), (after, Verdict.crashed)] {
         let id = try set.enter(Sets.plan())
         let row =
@@ -89,9 +90,9 @@ struct ComparisonTests {
 
   @Test("Sets of different scenarios and unsuitable thresholds are rejected with an error")
   func nothing() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let storm = try Sets.make("\(folder)/a")
-      let calm = try Sets.make("\(folder)/b", Sets.plan("calm"))
+    try Sets.within { (directory: String) throws -> Void in
+      let storm = try Sets.make("\(directory)/a")
+      let calm = try Sets.make("\(directory)/b", Sets.plan("calm"))
       #expect(throws: ResultError.self) { try Comparison.of(storm, calm) }
       let comparison = try Comparison.of(storm, storm)
       for text in ["latency=+5%", "client_latency=+5", "failures=+5%", "leader_changes=+20ms"] {
@@ -113,10 +114,10 @@ struct ComparisonTests {
 
   @Test("Points that only one set has are reported, and the others are compared")
   func points() throws {
-    try Sets.within { (folder: String) throws -> Void in
+    try Sets.within { (directory: String) throws -> Void in
       let comparison = try Comparison.of(
-        Sets.make("\(folder)/a"),
-        Sets.make("\(folder)/b", Sets.plan(points: ["cluster.nodes=5", "cluster.nodes=7"])))
+        Sets.make("\(directory)/a"),
+        Sets.make("\(directory)/b", Sets.plan(points: ["cluster.nodes=5", "cluster.nodes=7"])))
       #expect(comparison.verdicts.map(\.settings) == ["cluster.nodes=5"])
       #expect(comparison.notes.count == 2)
     }

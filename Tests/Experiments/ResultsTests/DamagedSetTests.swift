@@ -7,15 +7,15 @@ import Testing
 @Suite("Damaged and unusual result sets")
 struct DamagedSetTests {
   /// Changes the database of a result set directly.
-  private static func change(_ folder: String, _ sql: String) throws {
-    try DatabaseFile("\(folder)/results.sqlite").execute(sql)
+  private static func change(_ directory: String, _ sql: String) throws {
+    try DatabaseFile("\(directory)/results.sqlite").execute(sql)
   }
 
   /// A small set with a row in every table.
-  private static func make(_ folder: String) throws {
-    try Sets.make(folder) { seed, _ in seed <= 7 }
+  private static func make(_ directory: String) throws {
+    try Sets.make(directory) { seed, _ in seed <= 7 }
     try change(
-      folder,
+      directory,
       """
       INSERT INTO info VALUES ('a', 'b');
       INSERT INTO faults VALUES (1, 0, 'crash', 1, 1, 1);
@@ -24,8 +24,8 @@ struct DamagedSetTests {
   }
 
   /// Reads everything that a result set contains.
-  private static func read(_ folder: String) throws {
-    let results = try ResultSet.open(folder)
+  private static func read(_ directory: String) throws {
+    let results = try ResultSet.open(directory)
     _ = try (results.summary(), results.distributions(), results.junit(), Sets.export(results))
   }
 
@@ -50,22 +50,22 @@ struct DamagedSetTests {
       ("UPDATE points SET command = './faultline run x; rm -r y'", "found the command ./faultline run x; rm -r y"),
     ])
   func refused(sql: String, says: String) throws {
-    try Sets.within { (folder: String) throws -> Void in
-      try Self.make(folder)
-      try Self.read(folder)
-      try Self.change(folder, sql)
-      let error = try #require(throws: ResultError.self) { try Self.read(folder) }
+    try Sets.within { (directory: String) throws -> Void in
+      try Self.make(directory)
+      try Self.read(directory)
+      try Self.change(directory, sql)
+      let error = try #require(throws: ResultError.self) { try Self.read(directory) }
       #expect(
-        "\(error)".hasPrefix("\(folder)/results.sqlite: is damaged: ") && "\(error)".contains(says), "\(error)")
+        "\(error)".hasPrefix("\(directory)/results.sqlite: is damaged: ") && "\(error)".contains(says), "\(error)")
       if case .inputOutput = error { Issue.record("\(error) is bad input") }
     }
   }
 
   @Test("A value of the wrong type is rejected in every column of every table")
   func everyColumn() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      try Self.make("\(folder)/whole")
-      let file = try DatabaseFile("\(folder)/whole/results.sqlite")
+    try Sets.within { (directory: String) throws -> Void in
+      try Self.make("\(directory)/whole")
+      let file = try DatabaseFile("\(directory)/whole/results.sqlite")
       let columns = try file.read { database in
         try database.map(
           """
@@ -76,10 +76,10 @@ struct DamagedSetTests {
       }
       #expect(columns.count > 45)
       for (table, column) in columns {
-        try? FileManager.default.removeItem(atPath: "\(folder)/part")
-        try FileManager.default.copyItem(atPath: "\(folder)/whole", toPath: "\(folder)/part")
-        try Self.change("\(folder)/part", "UPDATE \(table) SET \(column) = CAST(\(column) AS BLOB)")
-        let error = #expect(throws: ResultError.self) { try ResultSet.open("\(folder)/part") }
+        try? FileManager.default.removeItem(atPath: "\(directory)/part")
+        try FileManager.default.copyItem(atPath: "\(directory)/whole", toPath: "\(directory)/part")
+        try Self.change("\(directory)/part", "UPDATE \(table) SET \(column) = CAST(\(column) AS BLOB)")
+        let error = #expect(throws: ResultError.self) { try ResultSet.open("\(directory)/part") }
         #expect(error?.description.contains("\(table).\(column) holds X'") == true, "\(table).\(column)")
       }
     }
@@ -87,19 +87,19 @@ struct DamagedSetTests {
 
   @Test("A sweep can start with an empty results file, which other commands reject")
   func empty() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      try Data().write(to: URL(fileURLWithPath: "\(folder)/results.sqlite"))
-      #expect(!ResultSet.exists(in: folder))
-      let error = try #require(throws: ResultError.self) { try ResultSet.open(folder) }
+    try Sets.within { (directory: String) throws -> Void in
+      try Data().write(to: URL(fileURLWithPath: "\(directory)/results.sqlite"))
+      #expect(!ResultSet.exists(in: directory))
+      let error = try #require(throws: ResultError.self) { try ResultSet.open(directory) }
       #expect("\(error)".contains("is an empty file; expected the results of a sweep"))
-      #expect(try Sets.make(folder).summary().runs == 80)
+      #expect(try Sets.make(directory).summary().runs == 80)
     }
   }
 
   @Test("One result set can hold the smallest and largest seeds and centuries of virtual time")
   func widest() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let results = try ResultSet.openOrCreate(folder)
+    try Sets.within { (directory: String) throws -> Void in
+      let results = try ResultSet.openOrCreate(directory)
       var plan = Sets.plan(points: ["cluster.nodes=3"])
       for seed in [0, Int64.max] {
         plan.seeds = seed...seed
@@ -107,7 +107,7 @@ struct DamagedSetTests {
         (row.summary.seed, row.summary.virtualNS) = (UInt64(seed), .max / 2 + 1)
         try results.keep([(set: results.enter(plan), point: 0, run: row)])
       }
-      try Self.read(folder)
+      try Self.read(directory)
       let summary = try results.summary()
       #expect(summary.runs == 2 && summary.asked == 2 && summary.points[0].virtualNS == .max)
       #expect(ResultsText.text(summary, style: .plain, width: 100).contains("2 passed"))
@@ -116,14 +116,14 @@ struct DamagedSetTests {
 
   @Test("CSV files escape formulas with an apostrophe, but not numbers")
   func formulas() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let results = try Sets.make(folder) { seed, _ in seed == 1 }
+    try Sets.within { (directory: String) throws -> Void in
+      let results = try Sets.make(directory) { seed, _ in seed == 1 }
       for (place, name) in ["=HYPERLINK(\"http://x\")", "@SUM(A1)", "-1+1", "-5", "a=b"].enumerated() {
-        try Self.change(folder, "INSERT INTO faults VALUES (1, \(place), '\(name)', 1, 1, 1)")
+        try Self.change(directory, "INSERT INTO faults VALUES (1, \(place), '\(name)', 1, 1, 1)")
       }
       // Two spellings of one letter: SQLite tells them apart, and Swift does not.
       for name in ["\u{E9}", "e\u{301}"] {
-        try Self.change(folder, "INSERT INTO measures VALUES (1, '\(name)', '1', 1, -2, -2, -2, -2, -2, -2)")
+        try Self.change(directory, "INSERT INTO measures VALUES (1, '\(name)', '1', 1, -2, -2, -2, -2, -2, -2)")
       }
       let files = try Sets.export(results).mapValues { String(decoding: $0, as: UTF8.self) }
       let faults = try #require(files["faults.csv"])

@@ -7,9 +7,9 @@ import Testing
 struct ResultSetTests {
   @Test("A result set does not depend on the order in which runs were added")
   func order() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let one = try Sets.make("\(folder)/one")
-      let other = try Sets.make("\(folder)/other", reversed: true)
+    try Sets.within { (directory: String) throws -> Void in
+      let one = try Sets.make("\(directory)/one")
+      let other = try Sets.make("\(directory)/other", reversed: true)
       #expect(try Sets.export(one) == Sets.export(other))
       #expect(try one.summary() == other.summary())
       #expect(try ResultsJSON.line(one.summary()) == ResultsJSON.line(other.summary()))
@@ -18,26 +18,26 @@ struct ResultSetTests {
 
   @Test("Seeds between the requested ranges do not count as missing, even in a merged set")
   func gaps() throws {
-    try Sets.within { (folder: String) throws -> Void in
+    try Sets.within { (directory: String) throws -> Void in
       var plan = Sets.plan(points: ["cluster.nodes=3"])
       for (name, ranges) in [("a", [1...10, 51...60, 11...12]), ("b", [20...29])]
         as [(String, [ClosedRange<Int64>])]
       {
         for range in ranges {
           plan.seeds = range
-          try Sets.make("\(folder)/\(name)", plan)
+          try Sets.make("\(directory)/\(name)", plan)
         }
       }
-      #expect(try ResultSet.open("\(folder)/a").summary().asked == 22)
-      let whole = try ResultSet.merge(["\(folder)/a", "\(folder)/b"], into: "\(folder)/whole").summary()
+      #expect(try ResultSet.open("\(directory)/a").summary().asked == 22)
+      let whole = try ResultSet.merge(["\(directory)/a", "\(directory)/b"], into: "\(directory)/whole").summary()
       #expect(whole.asked == 32 && whole.runs == 32)
     }
   }
 
   @Test("A summary counts verdicts and groups failures, each group with a command to replay it")
   func summary() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let summary = try Sets.make("\(folder)/a").summary()
+    try Sets.within { (directory: String) throws -> Void in
+      let summary = try Sets.make("\(directory)/a").summary()
       #expect(summary.points.map(\.settings) == ["cluster.nodes=3", "cluster.nodes=5"])
       #expect(summary.runs == 80 && summary.asked == 80)
       #expect(summary.verdicts == [.violation: 10, .pass: 70])
@@ -60,39 +60,41 @@ struct ResultSetTests {
   @Test(
     "Merging shards in any order gives the same bytes as one complete sweep", arguments: [[0, 1, 2], [2, 0, 1]])
   func merge(order: [Int]) throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let whole = try Sets.make("\(folder)/whole")
-      for part in 0..<3 { try Sets.make("\(folder)/\(part)") { seed, point in (Int(seed) + point) % 3 == part } }
-      let merged = try ResultSet.merge(order.map { "\(folder)/\($0)" }, into: "\(folder)/merged")
+    try Sets.within { (directory: String) throws -> Void in
+      let whole = try Sets.make("\(directory)/whole")
+      for part in 0..<3 { try Sets.make("\(directory)/\(part)") { seed, point in (Int(seed) + point) % 3 == part } }
+      let merged = try ResultSet.merge(order.map { "\(directory)/\($0)" }, into: "\(directory)/merged")
       #expect(try Sets.export(merged) == Sets.export(whole))
       #expect(try merged.summary() == whole.summary())
-      #expect(try FileManager.default.contentsOfDirectory(atPath: "\(folder)/merged") == ["results.sqlite"])
+      #expect(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/merged") == ["results.sqlite"])
     }
   }
 
   @Test("Merging parts that share a seed fails, names the seed and leaves no files")
   func overlap() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      try Sets.make("\(folder)/a") { seed, _ in seed <= 20 }
-      try Sets.make("\(folder)/b") { seed, point in seed >= 20 && point == 1 }
+    try Sets.within { (directory: String) throws -> Void in
+      try Sets.make("\(directory)/a") { seed, _ in seed <= 20 }
+      try Sets.make("\(directory)/b") { seed, point in seed >= 20 && point == 1 }
       let error = #expect(throws: ResultError.self) {
-        try ResultSet.merge(["\(folder)/a", "\(folder)/b"], into: "\(folder)/c")
+        try ResultSet.merge(["\(directory)/a", "\(directory)/b"], into: "\(directory)/c")
       }
       #expect(
         error
           == .bad(
-            path: "\(folder)/b",
+            path: "\(directory)/b",
             "holds 'storm', seed 20 at cluster.nodes=5, which is in an earlier part too; expected parts that share no seed"
           ))
-      #expect(try FileManager.default.contentsOfDirectory(atPath: "\(folder)/c").isEmpty)
+      #expect(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/c").isEmpty)
     }
   }
 
   @Test("A result set rejects another scenario, version or build, and keeps its contents")
   func others() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let results = try Sets.make("\(folder)/a")
-      var (content, version, build) = (Sets.plan(), Sets.plan(), Sets.plan())
+    try Sets.within { (directory: String) throws -> Void in
+      let results = try Sets.make("\(directory)/a")
+      var content = Sets.plan()
+      var version = Sets.plan()
+      var build = Sets.plan()
       content.text = "name: storm\nduration: 6s\n"
       version.version = "2"
       build.build = "c"
@@ -104,17 +106,17 @@ struct ResultSetTests {
         #expect(error?.description.contains("holds") == true && error?.description.contains(words) == true)
       }
       #expect(try results.summary().runs == 80)
-      try Sets.make("\(folder)/b", version)
+      try Sets.make("\(directory)/b", version)
       #expect(throws: ResultError.self) {
-        try ResultSet.merge(["\(folder)/a", "\(folder)/b"], into: "\(folder)/c")
+        try ResultSet.merge(["\(directory)/a", "\(directory)/b"], into: "\(directory)/c")
       }
     }
   }
 
   @Test("A result set lists its finished seeds, and can forget those that hung")
   func finished() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let results = try Sets.make("\(folder)/a") { seed, point in seed <= 3 && point == 0 }
+    try Sets.within { (directory: String) throws -> Void in
+      let results = try Sets.make("\(directory)/a") { seed, point in seed <= 3 && point == 0 }
       let id = try results.enter(Sets.plan())
       let hung = RunRow(seed: 9, endedAs: .hung, fingerprint: "hung", sentence: "hung")
       try results.keep([(set: id, point: 1, run: hung)])
@@ -127,21 +129,21 @@ struct ResultSetTests {
 
   @Test("Opening something that is not a result set fails with the exact reason")
   func damage() throws {
-    try Sets.within { (folder: String) throws -> Void in
+    try Sets.within { (directory: String) throws -> Void in
       func complaint(_ name: String) -> String {
-        let error = #expect(throws: ResultError.self) { try ResultSet.open("\(folder)/\(name)") }
+        let error = #expect(throws: ResultError.self) { try ResultSet.open("\(directory)/\(name)") }
         if case .inputOutput? = error { Issue.record("\(name) is no bad input") }
         return error?.description ?? ""
       }
-      #expect(complaint("none").contains("there is no such folder"))
-      try FileManager.default.createDirectory(atPath: "\(folder)/empty", withIntermediateDirectories: true)
+      #expect(complaint("none").contains("there is no such directory"))
+      try FileManager.default.createDirectory(atPath: "\(directory)/empty", withIntermediateDirectories: true)
       #expect(complaint("empty").contains("holds no results.sqlite"))
-      try FileManager.default.createDirectory(atPath: "\(folder)/text", withIntermediateDirectories: true)
+      try FileManager.default.createDirectory(atPath: "\(directory)/text", withIntermediateDirectories: true)
       try Data(String(repeating: "no database ", count: 200).utf8)
-        .write(to: URL(fileURLWithPath: "\(folder)/text/results.sqlite"))
-      #expect(complaint("text").contains("\(folder)/text/results.sqlite: is damaged"))
-      try Sets.make("\(folder)/torn")
-      let file = URL(fileURLWithPath: "\(folder)/torn/results.sqlite")
+        .write(to: URL(fileURLWithPath: "\(directory)/text/results.sqlite"))
+      #expect(complaint("text").contains("\(directory)/text/results.sqlite: is damaged"))
+      try Sets.make("\(directory)/torn")
+      let file = URL(fileURLWithPath: "\(directory)/torn/results.sqlite")
       let bytes = try Data(contentsOf: file)
       try bytes.prefix(bytes.count / 2).write(to: file)
       #expect(complaint("torn").contains("is damaged"))
@@ -159,8 +161,8 @@ struct ResultSetTests {
 
   @Test("In CSV files, times are whole numbers and percentages have a decimal point")
   func columns() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let files = try Sets.export(Sets.make("\(folder)/a"))
+    try Sets.within { (directory: String) throws -> Void in
+      let files = try Sets.export(Sets.make("\(directory)/a"))
       let lines = String(decoding: files["runs.csv"]!, as: UTF8.self).split(separator: "\n").map {
         $0.split(separator: ",", omittingEmptySubsequences: false)
       }
@@ -180,8 +182,8 @@ struct ResultSetTests {
 
   @Test("A JUnit report has one test case for each run, and escapes special characters")
   func junit() throws {
-    try Sets.within { (folder: String) throws -> Void in
-      let results = try Sets.make("\(folder)/a")
+    try Sets.within { (directory: String) throws -> Void in
+      let results = try Sets.make("\(directory)/a")
       let id = try results.enter(Sets.plan())
       let crash = RunRow(seed: 41, endedAs: .crashed, fingerprint: "a<b", sentence: "said \"<&\u{1}\"")
       try results.keep([(set: id, point: 0, run: crash)])

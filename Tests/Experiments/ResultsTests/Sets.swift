@@ -6,10 +6,10 @@ import Foundation
 /// Creates result sets like those of a sweep, without running one.
 enum Sets {
   static func within<Value>(_ body: (String) throws -> Value) throws -> Value {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    return try body(folder)
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    return try body(directory)
   }
 
   static func plan(_ scenario: String = "storm", points: [String] = ["cluster.nodes=3", "cluster.nodes=5"])
@@ -46,10 +46,10 @@ enum Sets {
   /// - Parameter keeps: which seeds of 1...40.
   @discardableResult
   static func make(
-    _ folder: String, _ plan: PlannedSet = plan(), slower: Double = 0, reversed: Bool = false,
+    _ directory: String, _ plan: PlannedSet = plan(), slower: Double = 0, reversed: Bool = false,
     keeps: (Int64, Int) -> Bool = { _, _ in true }
   ) throws -> ResultSet {
-    let results = try ResultSet.openOrCreate(folder)
+    let results = try ResultSet.openOrCreate(directory)
     let id = try results.enter(plan)
     var rows: [ResultSet.Finished] = []
     for seed in plan.seeds {

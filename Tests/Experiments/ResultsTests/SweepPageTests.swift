@@ -12,9 +12,9 @@ struct SweepPageTests {
   ///
   /// - Parameter change: changes the run of a seed at a point.
   private static func make(
-    _ folder: String, _ plan: PlannedSet, _ change: (inout RunSummary, _ point: Int, _ seed: Int64) -> Void
+    _ directory: String, _ plan: PlannedSet, _ change: (inout RunSummary, _ point: Int, _ seed: Int64) -> Void
   ) throws -> ResultSet {
-    let results = try ResultSet.openOrCreate(folder)
+    let results = try ResultSet.openOrCreate(directory)
     let id = try results.enter(plan)
     for point in plan.points.indices {
       try results.keep(
@@ -47,8 +47,8 @@ struct SweepPageTests {
   @Test("The page of a sweep shows its failures, maps of the grid and a curve per varying measure")
   func sweepPage() throws {
     let plan = Sets.plan("grid", points: ["a=1, b=[x, y]", "a=1, b=[z]", "a=2, b=[x, y]", "a=2, b=[z]"])
-    try Sets.within { folder in
-      let results = try Self.make(folder, plan) { summary, point, seed in
+    try Sets.within { directory in
+      let results = try Self.make(directory, plan) { summary, point, seed in
         summary.measures = [
           Self.measure("client_latency", Double(point + 1) * 1e7 + Double(seed), unit: "ns"),
           Self.measure("leader_changes", 2),
@@ -72,9 +72,9 @@ struct SweepPageTests {
 
   @Test("The page of a comparison starts with new failures and measures that got worse")
   func comparisonPage() throws {
-    try Sets.within { folder in
+    try Sets.within { directory in
       let sweeps = try [false, true].map { isLater in
-        try Self.make("\(folder)/\(isLater)", Sets.plan("crash", points: [""])) { summary, _, seed in
+        try Self.make("\(directory)/\(isLater)", Sets.plan("crash", points: [""])) { summary, _, seed in
           let change = isLater ? 10 + Double(seed) / 10 : 0
           summary.measures = [
             Self.measure("availability", 50 + change), Self.measure("election_time", 50 + change),
@@ -96,7 +96,7 @@ struct SweepPageTests {
   @Test("Text from a result set cannot insert tags or attributes into a page")
   func hostile() throws {
     let poison = "'\"><img src=x onerror=alert(1)>"
-    try Sets.within { folder in
+    try Sets.within { directory in
       let sweeps = try [1.0, 2].map { value in
         let points = ["a=\(poison)", "a=2, b=\(poison)"].map {
           PlannedSet.Point(settings: $0, command: "./faultline run x")
@@ -104,7 +104,7 @@ struct SweepPageTests {
         let plan = PlannedSet(
           scenario: poison, path: poison, text: poison, version: poison, build: poison, seeds: 1...40,
           points: points)
-        return try Self.make("\(folder)/\(value)", plan) { summary, point, seed in
+        return try Self.make("\(directory)/\(value)", plan) { summary, point, seed in
           summary.measures = [Self.measure(poison, value * Double(point + 1) + Double(seed), unit: poison)]
           summary.marks = [MarkCount(name: poison, count: 0)]
           summary.faults = [FaultRecord(id: 1, name: poison, timed: false, effects: ByName([]))]
@@ -126,10 +126,10 @@ struct SweepPageTests {
     func last(_ summary: SweepSummary) -> Substring {
       ResultsText.text(summary, style: .plain, width: 120).split(separator: "\n").last!.drop { $0 == " " }
     }
-    try Sets.within { folder in
+    try Sets.within { directory in
       let plan = Sets.plan(points: [""])
       // Every seventh seed fails, and these are missing.
-      var summary = try Sets.make("\(folder)/a", plan) { seed, _ in seed % 7 != 0 }.summary()
+      var summary = try Sets.make("\(directory)/a", plan) { seed, _ in seed % 7 != 0 }.summary()
       #expect(last(summary) == "? storm finished 35 of 40 runs, none of them failed.")
       #expect(summary.exitCode == 0)
       #expect(Self.text(ResultsJSON.line(summary)).hasPrefix("{\"verdict\":\"inconclusive\""))
@@ -142,16 +142,16 @@ struct SweepPageTests {
       summary.isStopped = false
       #expect(last(summary) == "✓ storm passed all 35 runs.")
       #expect(Self.text(ResultsJSON.line(summary)).hasPrefix("{\"verdict\":\"pass\""))
-      #expect(last(try Sets.make("\(folder)/b", plan).summary()) == "✗ storm failed in 5 of 40 runs.")
+      #expect(last(try Sets.make("\(directory)/b", plan).summary()) == "✗ storm failed in 5 of 40 runs.")
     }
   }
 
   @Test("A table of selected measures has a row for each setting, as Markdown and as cells")
   func measureTable() throws {
-    try Sets.within { folder in
+    try Sets.within { directory in
       var plan = Sets.plan("s")
       plan.seeds = 1...9
-      let results = try Self.make(folder, plan) { summary, point, seed in
+      let results = try Self.make(directory, plan) { summary, point, seed in
         summary.measures = [Self.measure("availability", 97 + Double(seed % 3) / 2, unit: "%")]
         guard point == 1 else { return }
         summary.measures.append(

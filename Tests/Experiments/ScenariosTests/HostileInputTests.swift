@@ -45,17 +45,17 @@ import Testing
 }
 
 @Suite struct UnreadableFileTests {
-  private let folder: URL
+  private let directory: URL
 
   init() throws {
-    folder = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+    directory = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(UUID().uuidString)")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
   }
 
   private func complaint(about bytes: [UInt8]) throws -> String? {
-    let file = folder.appendingPathComponent("a.yaml")
+    let file = directory.appendingPathComponent("a.yaml")
     try Data(bytes).write(to: file)
-    defer { try? FileManager.default.removeItem(at: folder) }
+    defer { try? FileManager.default.removeItem(at: directory) }
     do {
       _ = try ScenarioReader.read(path: file.path)
       return nil
@@ -63,11 +63,11 @@ import Testing
   }
 
   @Test func `a missing file and a directory are rejected at 1:1`() throws {
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let missing = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: folder.path + "/none.yaml") }
-    #expect(missing?.description == "\(folder.path)/none.yaml:1:1: cannot open the file: No such file or directory")
-    let directory = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: folder.path) }
-    #expect(directory?.description == "\(folder.path):1:1: this is a directory; expected a scenario file")
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let missing = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: directory.path + "/none.yaml") }
+    #expect(missing?.description == "\(directory.path)/none.yaml:1:1: cannot open the file: No such file or directory")
+    let error = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: directory.path) }
+    #expect(error?.description == "\(directory.path):1:1: this is a directory; expected a scenario file")
     #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: "") }
   }
 
@@ -103,6 +103,6 @@ import Testing
     let windows =
       "\u{FEFF}" + Texts.design.split(separator: "\n", omittingEmptySubsequences: false).joined(separator: "\r\n")
     #expect(try ScenarioReader.read(text: windows, file: "a") == plain)
-    try FileManager.default.removeItem(at: folder)
+    try FileManager.default.removeItem(at: directory)
   }
 }

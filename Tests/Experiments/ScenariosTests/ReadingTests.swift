@@ -424,14 +424,14 @@ struct SchemaTests {
   @Test(
     "The generated tables in the documentation are up to date",
     arguments: [
-      ("scenarios.md", "<!-- keys of cluster -->\n| key |"), ("scenarios.md", "<!-- measures -->\n| measure |"),
-      ("hunt.md", "<!-- keys of hunt -->\n| key |"), ("verdicts.md", "<!-- keys of settle -->\n| key |"),
-      ("search.md", "<!-- rare events -->\n| event |"), ("telemetry.md", "<!-- spans -->\n| span |"),
-      ("crashes.md", "<!-- keys of when -->\n| key |"),
+      ("reference/scenarios.md", "<!-- keys of cluster -->\n| key |"), ("reference/scenarios.md", "<!-- measures -->\n| measure |"),
+      ("how-to/hunt.md", "<!-- keys of hunt -->\n| key |"), ("reference/verdicts.md", "<!-- keys of settle -->\n| key |"),
+      ("reference/search.md", "<!-- rare events -->\n| event |"), ("reference/telemetry.md", "<!-- spans -->\n| span |"),
+      ("how-to/crashes.md", "<!-- keys of when -->\n| key |"),
     ])
   func tables(page: String, table: String) throws {
-    let folder = "\(#filePath.split(separator: "/").dropLast(4).reduce("") { "\($0)/\($1)" })/docs"
-    let document = try String(contentsOfFile: "\(folder)/\(page)", encoding: .utf8)
+    let directory = "\(#filePath.split(separator: "/").dropLast(4).reduce("") { "\($0)/\($1)" })/docs"
+    let document = try String(contentsOfFile: "\(directory)/\(page)", encoding: .utf8)
     #expect(document.contains(table))
     #expect(
       KeyTables.refreshed(document) == document,

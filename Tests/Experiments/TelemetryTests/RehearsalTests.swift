@@ -21,14 +21,16 @@ struct RehearsalTests {
   /// Faults are active from 10 s to 20 s, and from 40 s to 50 s. The rule has a window of 5 s and waits for 3 s.
   private func rehearse(firing seconds: ClosedRange<Int64>, alsoWithoutFaults: Bool = false) throws -> RehearsedRun
   {
-    var (recording, fault) = (Recording(processes: []), FaultRecord(id: 1, name: "crash", timed: false))
+    var recording = Recording(processes: [])
+    var fault = FaultRecord(id: 1, name: "crash", timed: false)
     fault.effects[FaultRecord.Effect.processesCrashed.rawValue] = 2
     fault.occurrences = [10, 40].map {
       .init(from: .zero + .seconds($0), until: .zero + .seconds($0 + 10), hosts: [], branch: 0)
     }
     recording.faults = [fault]
     var evaluation = RuleEngine.Evaluation()
-    let (from, until) = (seconds.lowerBound * 1_000_000_000, seconds.upperBound * 1_000_000_000)
+    let from = seconds.lowerBound * 1_000_000_000
+    let until = seconds.upperBound * 1_000_000_000
     evaluation.firings = [(0, FiringAlert(name: "A", instance: nil, from: from, until: until))]
     let rules = try RuleSet("groups: [{rules: [{alert: A, expr: 'rate(a[5s])', for: 3s}]}]", file: "rules.yml")
     return try RehearsedRun(recording, until: .zero + .seconds(60), evaluation, rules, every: .seconds(1)) { _ in

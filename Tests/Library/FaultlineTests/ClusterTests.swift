@@ -130,7 +130,9 @@ struct ClusterTests {
       #expect(await Self.run(cluster, seed: seed) == nil)
       return cluster.digest
     }
-    let (first, second, other) = (await digest(1), await digest(1), await digest(2))
+    let first = await digest(1)
+    let second = await digest(1)
+    let other = await digest(2)
     #expect(first == second && first != other)
   }
 
@@ -144,14 +146,14 @@ struct ClusterTests {
 
   @Test("The files of a run and its page can be kept")
   func files() async throws {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent("guest-\(UUID().uuidString)").path
-    defer { try? FileManager.default.removeItem(atPath: folder) }
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent("guest-\(UUID().uuidString)").path
+    defer { try? FileManager.default.removeItem(atPath: directory) }
     let run = Simulated(seed: 3, name: "Keeps its Files!")
     let cluster = Cluster(nodes: 3, make: Watchman.init)
     cluster.inject(.partition(.isolate(.role("leader"))), at: .seconds(2), for: .seconds(3))
     try await run.run { try await cluster.run(for: .seconds(10)) }
-    let page = try #require(try run.keep(in: folder, replay: "swift test"))
-    #expect(page == "\(folder)/keeps-its-files/3-\(cluster.digest.prefix(8))/report.html")
+    let page = try #require(try run.keep(in: directory, replay: "swift test"))
+    #expect(page == "\(directory)/keeps-its-files/3-\(cluster.digest.prefix(8))/report.html")
     let text = try String(contentsOfFile: page, encoding: .utf8)
     #expect(text.contains("alive"))
     // The states of the nodes are in the compressed part.

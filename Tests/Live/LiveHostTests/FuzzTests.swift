@@ -26,7 +26,8 @@ struct FuzzTests {
     let (corpus, rounds) = (
       try Self.corpus(name), ProcessInfo.processInfo.environment["FUZZ_ROUNDS"].flatMap { Int($0) } ?? 1_000
     )
-    var (counter, accepted) = (UInt64(0), 0)
+    var counter = UInt64(0)
+    var accepted = 0
     func random(_ bound: Int) -> Int {
       counter += 1
       return Int(avalanche(counter) % UInt64(bound))
@@ -67,8 +68,8 @@ struct FuzzTests {
   func requests() async throws {
     var section = RaftSettings(snapshots: SnapshotSettings(entries: 100))
     section.begin.leader = NodeID(0)
-    let folder = try Scratch()
-    let (disk, recovered) = try folder.open()
+    let directory = try Scratch()
+    let (disk, recovered) = try directory.open()
     let host = RealHost(RaftKV(server: NodeID(0), of: 1, section), seed: 1, disk: disk)
     host.start(recovered) { _ in }
     func settle() async throws {
@@ -88,7 +89,7 @@ struct FuzzTests {
     try await settle()
     #expect(await host.inspect { $0.serverStatus.applied } > 100)
     host.stop()
-    withExtendedLifetime(folder) {}
+    withExtendedLifetime(directory) {}
   }
 
   @Test("The steps of a recording, with the stored records in them, are read or refused")

@@ -70,14 +70,15 @@ struct HostContractTests {
       _ = simulation.run(until: .zero + plan.duration)
       return journal
     }
-    let folder = try Scratch()
+    let directory = try Scratch()
     for isFirst in [true, false] {
-      let (disk, recovered) = try folder.open()
+      let (disk, recovered) = try directory.open()
       let work: BackgroundWork<Scripted> = {
         for _ in 0..<60_000 where !journal.texts.contains("timer 1") { usleep(1_000) }
         return (record(5), FileID(0), { _ in })
       }
-      let (real, exit) = (RealHost(programs[0], seed: 1, disk: disk) { _ in work }, AsyncStream<Void>.makeStream())
+      let real = RealHost(programs[0], seed: 1, disk: disk) { _ in work }
+      let exit = AsyncStream<Void>.makeStream()
       real.start(recovered) { outputs in
         for case .send(let message, _, _) in outputs { journal.add(message.summary) }
         for case .exit in outputs { exit.continuation.finish() }

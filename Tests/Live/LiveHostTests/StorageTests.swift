@@ -37,30 +37,32 @@ extension StoredFile<RaftRecord> {
 
 @Suite("The write-ahead log")
 struct StorageTests {
-  let folder: Scratch
+  let directory: Scratch
   let log = FileID(1)
 
-  init() throws { folder = try Scratch() }
+  init() throws { directory = try Scratch() }
 
   /// Writes each list of records with one sync, and returns the first segment.
   @discardableResult
   func write(_ syncs: [[UInt64]], size: Int = 3, segmentSize: Int = 1 << 20) throws -> Data {
-    let (disk, _) = try folder.open(segmentSize: segmentSize)
+    let (disk, _) = try directory.open(segmentSize: segmentSize)
     for terms in syncs { try disk.commit(terms.map { .append(record($0, size: size), log) }) }
-    return try Data(contentsOf: folder.file())
+    return try Data(contentsOf: directory.file())
   }
 
-  func read() throws -> StoredFile<RaftRecord> { try folder.open().1[log] }
+  func read() throws -> StoredFile<RaftRecord> { try directory.open().1[log] }
 
   @Test("Random operations on small segments agree with an array after each restart")
   func model() throws {
-    var (first, terms, counter) = (0, [UInt64](), UInt64(0))
+    var first = 0
+    var terms = [UInt64]()
+    var counter = UInt64(0)
     func random(_ bound: Int) -> Int {
       counter += 1
       return Int(avalanche(counter) % UInt64(bound))
     }
     for restarts in 0..<UInt64(60) {
-      let (disk, found) = try folder.open(segmentSize: 150)
+      let (disk, found) = try directory.open(segmentSize: 150)
       try #require(
         found[log].terms == terms && found[log].first == first && !found[log].hasLost && found.restarts == restarts)
       try disk.commit(
@@ -79,14 +81,14 @@ struct StorageTests {
           }
         })
     }
-    #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path + "/files").count < terms.count + 5)
+    #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path + "/files").count < terms.count + 5)
   }
 
   @Test("A write that ends at any byte is removed, and the log continues after its last whole record")
   func torn() throws {
     let bytes = try write([[1], [2, 3]])
     for length in bytes.count / 3..<bytes.count {
-      try bytes.prefix(length).write(to: folder.file())
+      try bytes.prefix(length).write(to: directory.file())
       try write([[4]])
       #expect(try read().terms == (length < bytes.count / 3 * 2 ? [1, 4] : [1, 2, 4]))
     }
@@ -98,7 +100,7 @@ struct StorageTests {
     for place in bytes.indices {
       var changed = bytes
       changed[place] ^= 1 << (place % 8)
-      try changed.write(to: folder.file())
+      try changed.write(to: directory.file())
       let found = try read()
       #expect(found.hasLost && found.terms == (place < bytes.count / 2 ? [] : [1]), "byte \(place)")
     }
@@ -108,7 +110,7 @@ struct StorageTests {
   func zeros() throws {
     var bytes = try write([[1]], size: 2_000)
     bytes[50] ^= 1
-    try bytes.write(to: folder.file())
+    try bytes.write(to: directory.file())
     #expect(try read().hasLost)
   }
 
@@ -118,7 +120,7 @@ struct StorageTests {
   func blankSector(syncs: [[UInt64]]) throws {
     var bytes = try write(syncs, size: 1_000)
     bytes.resetBytes(in: 1_536..<2_048)
-    try bytes.write(to: folder.file())
+    try bytes.write(to: directory.file())
     let found = try read()
     #expect(found.terms == [1] && found.hasLost == (syncs.count == 3))
   }
@@ -126,9 +128,9 @@ struct StorageTests {
   @Test("A missing segment is reported at every start until the program truncates the log", arguments: [0, 1])
   func gap(position: Int) throws {
     try write([[1, 2, 3]], segmentSize: 1)
-    try FileManager.default.removeItem(at: folder.file("1-000000000000000\(position).wal"))
+    try FileManager.default.removeItem(at: directory.file("1-000000000000000\(position).wal"))
     #expect(try read().hasLost && read().hasLost)
-    try folder.open().0.commit([.truncate(log, keeping: position), .append(record(4), log)])
+    try directory.open().0.commit([.truncate(log, keeping: position), .append(record(4), log)])
     #expect(try read().terms == [1].prefix(position) + [4] && !read().hasLost)
   }
 
@@ -140,28 +142,28 @@ struct StorageTests {
         Snapshot(lastIndex: 9, lastTerm: 2, configuration: Configuration(voters: [NodeID(1)]), content: [1, 2])),
     ]
     for record in records {
-      try folder.open().0.commit([.replace(log, record)])
+      try directory.open().0.commit([.replace(log, record)])
       #expect(try read().prefix == [record])
     }
-    try Data().write(to: folder.file("1.record"))
+    try Data().write(to: directory.file("1.record"))
     #expect(try read().hasLost)
-    try FileManager.default.removeItem(at: folder.file("1.record"))
+    try FileManager.default.removeItem(at: directory.file("1.record"))
     #expect(try read().hasLost)
   }
 
   @Test("A wiped directory is new until the program has stored something")
   func wiped() throws {
-    #expect(try !folder.open().1.isNewDisk)
-    try FileManager.default.removeItem(atPath: folder.path + "/files")
-    for _ in 0..<2 { #expect(try folder.open().1.isNewDisk) }
+    #expect(try !directory.open().1.isNewDisk)
+    try FileManager.default.removeItem(atPath: directory.path + "/files")
+    for _ in 0..<2 { #expect(try directory.open().1.isNewDisk) }
     try write([[1]])
-    #expect(try !folder.open().1.isNewDisk)
+    #expect(try !directory.open().1.isNewDisk)
   }
 
   @Test("No sync succeeds after one has failed")
   func failure() throws {
-    let (disk, _) = try folder.open()
-    try FileManager.default.createDirectory(at: folder.file("0.record.new"), withIntermediateDirectories: false)
+    let (disk, _) = try directory.open()
+    try FileManager.default.createDirectory(at: directory.file("0.record.new"), withIntermediateDirectories: false)
     #expect(throws: StorageError.self) { try disk.commit([.replace(FileID(0), record(1))]) }
     #expect(throws: StorageError.self) { try disk.commit([.append(record(1), log)]) }
   }
@@ -169,13 +171,13 @@ struct StorageTests {
   @Test("A prepared record replaces a file only when that is committed, and is not written a second time")
   func prepared() throws {
     func inode(_ name: String) throws -> Int? {
-      try FileManager.default.attributesOfItem(atPath: folder.file(name).path)[.systemFileNumber] as? Int
+      try FileManager.default.attributesOfItem(atPath: directory.file(name).path)[.systemFileNumber] as? Int
     }
     let large = record(1, size: 1_000_000)
-    try folder.open().0.prepare(large, for: log)
-    #expect(try read().prefix.isEmpty && !FileManager.default.fileExists(atPath: folder.file("prepared").path))
+    try directory.open().0.prepare(large, for: log)
+    #expect(try read().prefix.isEmpty && !FileManager.default.fileExists(atPath: directory.file("prepared").path))
     do {
-      let (disk, _) = try folder.open()
+      let (disk, _) = try directory.open()
       disk.prepare(large, for: log)
       let written = try #require(try inode("prepared"))
       try disk.commit([.replace(log, large)])
@@ -187,22 +189,22 @@ struct StorageTests {
   @Test("A prepared record is not taken for another record, or for another file")
   func preparedInVain() throws {
     do {
-      let (disk, _) = try folder.open()
+      let (disk, _) = try directory.open()
       disk.prepare(record(1), for: log)
       try disk.commit([.replace(log, record(2)), .replace(FileID(0), record(1))])
-      #expect(FileManager.default.fileExists(atPath: folder.file("prepared").path))
+      #expect(FileManager.default.fileExists(atPath: directory.file("prepared").path))
     }
-    let found = try folder.open().1
+    let found = try directory.open().1
     #expect(found[log].terms == [2] && found[FileID(0)].terms == [1])
   }
 
   @Test("Freeing a replaced record leaves a hard link to it whole")
   func linked() async throws {
-    let (disk, _) = try folder.open()
+    let (disk, _) = try directory.open()
     try disk.commit([.replace(log, record(1, size: 1_000_000))])
-    try FileManager.default.linkItem(at: folder.file("1.record"), to: folder.file("backup"))
+    try FileManager.default.linkItem(at: directory.file("1.record"), to: directory.file("backup"))
     try disk.commit([.replace(log, record(2))])
     try await Task.sleep(for: .milliseconds(200))
-    #expect(try Data(contentsOf: folder.file("backup")).count > 1_000_000)
+    #expect(try Data(contentsOf: directory.file("backup")).count > 1_000_000)
   }
 }

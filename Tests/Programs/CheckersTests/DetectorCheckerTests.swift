@@ -26,7 +26,8 @@ struct DetectorCheckerTests {
     "An incarnation that rises without a claim about the member violates incarnation-needs-claim",
     arguments: [false, true])
   func rising(isTold: Bool) throws {
-    var (scene, other) = (try Scene(), try Scene())
+    var scene = try Scene()
+    var other = try Scene()
     other.hear(2, Membership.Update(NodeID(2), .suspect, incarnation: 0))
     if isTold {
       scene.hear(2, Membership.Update(NodeID(2), .suspect, incarnation: 0))
@@ -85,7 +86,8 @@ struct DetectorCheckerTests {
     silent.step(0, .timerFired(Mesh.periodTimer))
     #expect(silent.nodes[0].members.suspectCount == 1 && silent.fired == [])
     if hasAnswered {
-      let (sequence, target) = (begun.probe.sequence, begun.probe.target)
+      let sequence = begun.probe.sequence
+      let target = begun.probe.target
       let ack = Membership.Message(.ack, sequence: sequence, initiator: NodeID(0), target: target)
       let packet = MeshPacket(from: target, to: NodeID(0), .membership(ack))
       scene.step(0, .message(.packet(packet), from: Endpoint(NodeID(1))))

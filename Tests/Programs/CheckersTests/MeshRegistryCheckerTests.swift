@@ -68,7 +68,8 @@ struct MeshRegistryCheckerTests {
   /// A message with one lesson, from a node outside the mesh.
   static func lesson(_ report: Report) -> MeshMessage {
     let replica = ReplicaID(NodeID(7))
-    var (clock, lessons) = (HybridClock(), Lessons())
+    var clock = HybridClock()
+    var lessons = Lessons()
     _ = lessons.learn(report, as: replica, at: { clock.tick(.zero, replica) })
     return .lessons(LessonsParcel(.init(incarnation: 0, number: 1, receiver: nil, state: lessons)))
   }

@@ -21,7 +21,8 @@ struct LessonsTests {
 
     mutating func learn(_ report: Report) -> Lessons? {
       var clock = self.clock
-      let (wall, replica) = (self.wall, self.replica)
+      let wall = self.wall
+      let replica = self.replica
       let delta = lessons.learn(report, as: replica, at: { clock.tick(wall, replica) })
       self.clock = clock
       return delta
@@ -89,7 +90,9 @@ struct LessonsTests {
     }
     func any() -> Lessons { states[Int(dice.below(UInt64(states.count)))] }
     for _ in 0..<200 {
-      let (a, b, c) = (any(), any(), any())
+      let a = any()
+      let b = any()
+      let c = any()
       #expect(a.merged(with: b).merged(with: c) == a.merged(with: b.merged(with: c)), "merging is associative")
     }
     let full = school.pupils.reduce(Lessons()) { $0.merged(with: $1.lessons) }
@@ -124,7 +127,8 @@ struct LessonsTests {
 
   @Test("The results of remedies that several nodes have tried are added up")
   func experience() {
-    var (one, other) = (Pupil(0), Pupil(1))
+    var one = Pupil(0)
+    var other = Pupil(1)
     _ = one.learn(Self.reports[4])
     _ = one.learn(Self.reports[5])
     _ = other.learn(Self.reports[4])
@@ -138,7 +142,8 @@ struct LessonsTests {
 
   @Test("The latest threshold for a metric wins, and one out of range is clamped")
   func thresholds() {
-    var (one, other) = (Pupil(0), Pupil(1))
+    var one = Pupil(0)
+    var other = Pupil(1)
     _ = other.learn(.threshold(.loss, ppmOfDefault: 990_000))
     _ = one.learn(.threshold(.loss, ppmOfDefault: 950_000))
     _ = one.learn(.threshold(.cpu, ppmOfDefault: -7))
@@ -174,7 +179,8 @@ struct LearningTests {
 
   @Test("A neighbor receives each missing lesson once, and sends none of them back")
   func once() {
-    var (one, other) = (Learning(id: NodeID(0), incarnation: 0), Learning(id: NodeID(1), incarnation: 0))
+    var one = Learning(id: NodeID(0), incarnation: 0)
+    var other = Learning(id: NodeID(1), incarnation: 0)
     one.learn(Self.diagnosis, at: .zero)
     Self.tell(&other, by: &one, 0, 1)
     #expect(other.lessons == one.lessons && one.parcel(for: NodeID(1)) == nil)
@@ -208,7 +214,8 @@ struct LearningTests {
 
   @Test("A restarted node abandons the open incidents of its earlier incarnation", arguments: [true, false])
   func orphans(restarts: Bool) {
-    var (one, other) = (Learning(id: NodeID(0), incarnation: 0), Learning(id: NodeID(1), incarnation: 0))
+    var one = Learning(id: NodeID(0), incarnation: 0)
+    var other = Learning(id: NodeID(1), incarnation: 0)
     one.learn(Self.diagnosis, at: .zero)
     other.learn(Self.diagnosis, at: .zero)
     Self.tell(&other, by: &one, 0, 1)
@@ -224,7 +231,8 @@ struct LearningTests {
 
   @Test("A delta for an earlier incarnation is ignored, and the full state is sent instead")
   func incarnations() {
-    var (one, other) = (Learning(id: NodeID(0), incarnation: 0), Learning(id: NodeID(1), incarnation: 0))
+    var one = Learning(id: NodeID(0), incarnation: 0)
+    var other = Learning(id: NodeID(1), incarnation: 0)
     one.learn(Self.diagnosis, at: .zero)
     Self.tell(&other, by: &one, 0, 1)
     one.learn(LessonsTests.reports[4], at: .zero)
@@ -255,7 +263,8 @@ struct LearningTests {
     var held: [VersionVector: Lessons] = [:]
     func pick(_ bound: Int) -> Int { Int(dice.below(UInt64(bound))) }
     func deliver(_ letter: Letter, receipt: Bool) {
-      let (sender, receiver) = (NodeID(UInt32(letter.from)), NodeID(UInt32(letter.to)))
+      let sender = NodeID(UInt32(letter.from))
+      let receiver = NodeID(UInt32(letter.to))
       guard let (number, incarnation) = nodes[letter.to].take(letter.parcel.content, from: sender), receipt else {
         return
       }

@@ -32,13 +32,15 @@ struct MeshCodecTests {
 
   static let supervision: [MeshPacket.Content] = {
     var action = Directive.Action(Ticket(3), attempt: 2, .reroute, NodeID(4), against: .linkLoss)
-    var (status, directive) = (NodeStatus(), Directive(interval: .seconds(3)))
+    var status = NodeStatus()
+    var directive = Directive(interval: .seconds(3))
     (directive.stamp, directive.session, directive.actions) = (
       .init(incarnation: 1, number: 2), .init(incarnation: 5, number: 1), [action]
     )
     action.outcome = .refused
     (status.stamp, status.applied, status.actions) = (.init(incarnation: 5, number: 6), directive.stamp, [action])
-    (status.session, status.version) = (directive.session, 8)
+    status.session = directive.session
+    status.version = 8
     status.samples = [.init(Series(.cpu, NodeID(1)), 900_000)]
     (status.forgotten, status.failing) = ([Series(.service, NodeID(1))], [Series(.liveness, NodeID(7))])
     status.context = LoopContext(isDecider: true, outOfService: [NodeID(7)])

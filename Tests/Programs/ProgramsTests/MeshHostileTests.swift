@@ -32,7 +32,10 @@ struct MeshHostileTests {
 
     mutating func start() {
       bench.program = Mesh(id: NodeID(1), settings: settings)
-      (timers, syncs, work, reads) = ([], [], [], 0)
+      timers = []
+      syncs = []
+      work = []
+      reads = 0
       step(.started(Recovered(files: [], restarts: restarts)))
       restarts += 1
     }

@@ -12,7 +12,8 @@ struct TextTests {
     for step in 0..<150 {
       let place = numbers.next(below: 3)
       var expected = Array(texts[place].description.unicodeScalars)
-      let (index, length) = (numbers.next(below: expected.count + 1), 1 + numbers.next(below: 4))
+      let index = numbers.next(below: expected.count + 1)
+      let length = 1 + numbers.next(below: 4)
       switch numbers.next(below: 6) {
       case 0:
         texts[place].merge(

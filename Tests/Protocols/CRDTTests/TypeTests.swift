@@ -9,7 +9,8 @@ struct TypeTests {
 
   @Test("Counters add up the changes of every replica exactly once")
   func counters() {
-    var (one, two) = (PNCounter(), PNCounter())
+    var one = PNCounter()
+    var two = PNCounter()
     _ = one.add(5, by: a)
     _ = two.add(-9, by: b)
     one.merge(two)
@@ -28,7 +29,9 @@ struct TypeTests {
   @Test("Merging two causal contexts with many gaps gives the union of their dots", arguments: 1...20)
   func manyGaps(seed: Int) {
     var numbers = Numbers(seed)
-    var (one, two, union) = (CausalContext(), CausalContext(), CausalContext())
+    var one = CausalContext()
+    var two = CausalContext()
+    var union = CausalContext()
     for index in 0..<120 {
       let dot = Dot(numbers.next(below: 2) == 0 ? a : b, UInt64(1 + numbers.next(below: 80)))
       if index.isMultiple(of: 2) { one.insert(dot) } else { two.insert(dot) }
@@ -41,7 +44,8 @@ struct TypeTests {
 
   @Test("An addition wins over a concurrent removal, and loses to a removal that knew of it")
   func addWins() {
-    var (one, two) = (ORSet<UInt64>(), ORSet<UInt64>())
+    var one = ORSet<UInt64>()
+    var two = ORSet<UInt64>()
     _ = one.add(1, by: a)
     two.merge(one)
     _ = two.remove(1)
@@ -86,7 +90,8 @@ struct TypeTests {
       var additions = 0
 
       mutating func move(_ letter: Int) {
-        let (who, what) = (letter / 3, letter % 3)
+        let who = letter / 3
+        let what = letter % 3
         switch what {
         case 0:
           _ = sets[who].add(7, by: ReplicaID(NodeID(UInt32(who))))
@@ -146,7 +151,8 @@ struct TypeTests {
 
   @Test("A removal from a remove-wins set wins over a concurrent addition, and loses to a later one")
   func removeWins() {
-    var (one, two) = (RemoveWinsSet<String>(), RemoveWinsSet<String>())
+    var one = RemoveWinsSet<String>()
+    var two = RemoveWinsSet<String>()
     one.remove("x", by: a)
     two.add("x", by: b)
     two.merge(one)
@@ -179,7 +185,8 @@ struct TypeTests {
 
   @Test("A rule combines concurrent writes, but not a write with those that it has replaced")
   func customRule() {
-    var (one, two) = (CustomRegister<Lowest>(), CustomRegister<Lowest>())
+    var one = CustomRegister<Lowest>()
+    var two = CustomRegister<Lowest>()
     one.write(5, by: a)
     two.write(3, by: b)
     one.merge(two)
@@ -190,7 +197,8 @@ struct TypeTests {
 
   @Test("Different concurrent writes wait for a person, whose choice resolves them everywhere")
   func review() {
-    var (one, two) = (Card(), Card())
+    var one = Card()
+    var two = Card()
     one.due.write(1, by: a)
     two.due.write(1, by: b)
     one.comments.update("first") { $0.write(7, by: a) }
@@ -216,7 +224,8 @@ struct TypeTests {
 
   @Test("A tombstone stays as long as an addition that has lost to it is not stable")
   func unstableLoser() {
-    var (one, two) = (RemoveWinsSet<Int>(), RemoveWinsSet<Int>())
+    var one = RemoveWinsSet<Int>()
+    var two = RemoveWinsSet<Int>()
     one.remove(1, by: a)
     let stable = one
     one.merge(two.add(1, by: b))
@@ -227,7 +236,8 @@ struct TypeTests {
 
   @Test("A version vector covers another if it contains all of the other's changes")
   func vectors() {
-    var (one, two) = (VersionVector(), VersionVector())
+    var one = VersionVector()
+    var two = VersionVector()
     #expect(one.covers(two) && two.covers(one))
     _ = one.next(a)
     #expect(one.covers(two) && !two.covers(one))
@@ -266,7 +276,8 @@ struct HybridClockTests {
 
   @Test("An effect has a later timestamp than its cause, even if wall clocks are hours apart")
   func causality() {
-    var (early, late) = (HybridClock(), HybridClock())
+    var early = HybridClock()
+    var late = HybridClock()
     let cause = late.tick(at(7_200), b)
     early.receive(cause)
     #expect(early.tick(at(0), a) > cause)

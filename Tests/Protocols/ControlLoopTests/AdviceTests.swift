@@ -59,7 +59,8 @@ struct AdviceTests {
     experience[.runaway, .failover] = .init(tries: .max)
     #expect(experience[.runaway, .failover].chance(floor: 100_000) == 0.1)
     let settings = settings { $0.policy = .experience }
-    var (advisor, draws) = (Advisor(), Draws(1))
+    var advisor = Advisor()
+    var draws = Draws(1)
     for node in 0..<2_000 as Range<UInt32> { advisor.take(question(node), settings, at: .zero) }
     let answers = advisor.answer(at: .zero, experience, settings) { draws.draw(below: $0) }
     #expect((70...130).contains(answers.count { $0.advice == .act(.failover) }))
@@ -88,7 +89,8 @@ struct AdviceTests {
     question.situation[.memoryGrowth] = 10_000
     (question.situation[.forwarded], question.situation[.rerouteTime]) = (forwarded * 1_000, 600_000)
     let forecast = Forecast(question, Experience(), .brisk)
-    let (restart, failover) = (forecast.loss(after: .restart), forecast.loss(after: .failover))
+    let restart = forecast.loss(after: .restart)
+    let failover = forecast.loss(after: .failover)
     #expect((restart + 0.01 < failover ? Remedy.restart : .failover) == best, "\(restart) \(failover)")
   }
 

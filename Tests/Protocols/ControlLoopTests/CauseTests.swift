@@ -166,7 +166,8 @@ struct CauseTests {
     var waits: [Int64] = []
     for _ in 0..<6 {
       stage.context.isOutOfService = true
-      let (start, released) = (stage.now, stage.actions.count)
+      let start = stage.now
+      let released = stage.actions.count
       while stage.actions.count == released { stage.run(for: s(1)) }
       waits.append((stage.now - start).count / 1_000_000_000)
       // Longer than the cool-down of a release.

@@ -160,7 +160,9 @@ struct ExecutionTests {
     var bench = Bench(tries: 1, rateLimit: 100)
     for subject in UInt32(0)..<5 { bench.answer(bench.begin(.restart, subject), .failed) }
     _ = bench.tried()
-    let (first, second, third) = (bench.begin(.restart, 5), bench.begin(.restart, 6), bench.begin(.restart, 7))
+    let first = bench.begin(.restart, 5)
+    let second = bench.begin(.restart, 6)
+    let third = bench.begin(.restart, 7)
     #expect(bench.tried().isEmpty && bench.executor.nextWake == t(60))
     // Each remedy has its own circuit breaker.
     let other = bench.begin(.failover, 5)

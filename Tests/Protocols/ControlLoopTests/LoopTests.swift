@@ -126,7 +126,8 @@ struct LoopTests {
     stage.levels = [cpu: 950_000, ownCPU: 900_000, loss(1): 500_000, loss(2): 0, loss(3): 0]
     for _ in 0..<200 {
       stage.run(for: ms(333))
-      var (loop, orders) = (stage.loop, Outbox<Order>())
+      var loop = stage.loop
+      var orders = Outbox<Order>()
       loop.cycle(at: stage.now, stage.context, &orders)
       orders.removeAll()
       let before = "\(loop)"

@@ -175,7 +175,9 @@ struct RandomWalkTests {
 
   @Test("The same seed produces the same run")
   func deterministic() {
-    var (one, other, third) = (Walk(seed: 3), Walk(seed: 3), Walk(seed: 4))
+    var one = Walk(seed: 3)
+    var other = Walk(seed: 3)
+    var third = Walk(seed: 4)
     for _ in 0..<500 {
       one.step()
       other.step()

@@ -123,7 +123,8 @@ struct SupervisorTests {
     "A restart happens once and is verified, although messages are lost and repeated",
     arguments: 1...50 as ClosedRange<UInt64>)
   func restart(seed: UInt64) {
-    var (pair, draws) = (Pair(), Draws(seed))
+    var pair = Pair()
+    var draws = Draws(seed)
     (pair.up, pair.down) = ({ Int(draws.draw(below: 3)) }, { Int(draws.draw(below: 3)) })
     pair.levels[cpu] = 990_000
     for _ in 0..<60 where pair.performed.isEmpty { pair.run(seconds: 1) }
@@ -189,7 +190,8 @@ struct SupervisorTests {
 
   @Test("The limit counts the restarts that the node remembers")
   func limit() {
-    var (settings, limit) = (LoopSettings.brisk, RemedyLimit())
+    var settings = LoopSettings.brisk
+    var limit = RemedyLimit()
     limit.remedies = 1
     settings.limit = limit
     var pair = Pair(settings)

@@ -102,7 +102,8 @@ struct RegistryTests {
 
   @Test("The checker allows a repeated SVID, but not a repeated serial number or a banned holder")
   func invariants() {
-    var (record, svid) = (IssuanceRecord(), SymbolicSVID())
+    var record = IssuanceRecord()
+    var svid = SymbolicSVID()
     for _ in 0..<2 { record.add(svid, isBanned: false, at: .zero) }
     #expect(record.violations.isEmpty)
     svid.subject = 1

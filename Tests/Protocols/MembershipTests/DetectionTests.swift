@@ -107,7 +107,9 @@ struct DetectionTests {
     }
 
     // Three copies of the prober get an ack: of the current probe, of another sequence number, of another target.
-    var (right, late, other) = (prober, prober, prober)
+    var right = prober
+    var late = prober
+    var other = prober
     right.receive(answer, from: proxy, at: .zero, &actions)
     late.receive(
       Membership.Message(.ack, sequence: answer.sequence &- 1, initiator: n(0), target: target), from: proxy,

@@ -16,7 +16,8 @@ struct LifeguardTests {
   @Test(
     "Only different accusers shorten a suspicion", arguments: [[2, 2, 2], [2, 3, 2], [2, 3, 4]] as [[UInt32]])
   func confirmations(accusers: [UInt32]) {
-    var (member, actions) = (Membership(id: n(0), members: 100, settings: settings), Outbox<Membership.Action>())
+    var member = Membership(id: n(0), members: 100, settings: settings)
+    var actions = Outbox<Membership.Action>()
     for accuser in accusers {
       let update = Membership.Update(n(1), .suspect, incarnation: 0).accused(by: n(accuser))
       member.receive(

@@ -21,7 +21,8 @@ struct PermutationTests {
   /// Chi-square over 9 × 9 cells with 64 degrees of freedom: above 104.7 with a probability of 0.001.
   @Test("Over all keys, each value is equally likely at each position")
   func uniform() {
-    let (count, keys) = (9, 20_000)
+    let count = 9
+    let keys = 20_000
     var cells = [Int](repeating: 0, count: count * count)
     var draws = Draws(4)
     for _ in 0..<keys {

@@ -10,7 +10,8 @@ struct UpdateTests {
 
   /// The paper's table; nil for combinations that it does not define.
   static func paper(_ new: Membership.Update, over held: Membership.Update) -> Bool? {
-    let (i, j) = (new.incarnation, held.incarnation)
+    let i = new.incarnation
+    let j = held.incarnation
     return switch (new.status, held.status) {
     case (.alive, .suspect), (.alive, .alive): i > j
     case (.suspect, .suspect): i > j
@@ -25,7 +26,8 @@ struct UpdateTests {
   func table() {
     for new in Self.claims {
       for held in Self.claims {
-        let (i, j) = (new.incarnation, held.incarnation)
+        let i = new.incarnation
+        let j = held.incarnation
         let expected: Bool
         switch (new.status, held.status) {
         case (.dead, .alive), (.dead, .suspect): expected = i >= j

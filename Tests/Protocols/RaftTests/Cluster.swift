@@ -79,7 +79,8 @@ struct Server {
   /// Loses everything in memory and everything that was not durable.
   mutating func crashAndRestart() {
     incarnations += 1
-    let (now, incarnations) = (now, incarnations)
+    let now = now
+    let incarnations = incarnations
     self = Server(
       Raft(
         id: raft.id, members: raft.members, rules: raft.rules, state: durable.state, entries: durable.entries,

@@ -116,7 +116,9 @@ struct RandomScheduleTests {
     0..<40 as Range<UInt64>)
   func safety(size: Int, seed: UInt64) {
     let outcome = Self.run(size: size, seed: seed)
-    var (cluster, leaders, committed) = (outcome.cluster, outcome.leaders, outcome.committed)
+    var cluster = outcome.cluster
+    var leaders = outcome.leaders
+    var committed = outcome.committed
     #expect(!leaders.isEmpty)
     // Without further faults the cluster must make progress.
     cluster.promptDisks = true

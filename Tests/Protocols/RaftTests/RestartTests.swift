@@ -10,7 +10,8 @@ struct RestartTests {
     cluster.elect(0)
     cluster.propose(0, [5])
     cluster.settle()
-    let (state, log) = (cluster[0].state, cluster[0].log)
+    let state = cluster[0].state
+    let log = cluster[0].log
     cluster.servers[0].crashAndRestart()
     #expect(cluster[0].state == state && cluster[0].log == log)
     #expect(cluster[0].role == .follower && cluster[0].commit == 0 && cluster[0].leader == nil)

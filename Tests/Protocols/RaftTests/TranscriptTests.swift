@@ -7,16 +7,16 @@ import Testing
 /// Runs of Raft servers recorded as text, checked by hand against the paper.
 @Suite("Transcripts")
 struct TranscriptTests {
-  static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
+  static let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("Transcripts")
 
-  static let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? [])
+  static let names = ((try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? [])
     .filter { $0.hasSuffix(".txt") }.sorted()
 
   /// With `FAULTLINE_REWRITE=1` the test replaces the expected output with the actual one; git shows the difference.
   @Test("A transcript's commands produce its expected output", arguments: names)
   func conversation(name: String) throws {
-    let place = Self.folder.appendingPathComponent(name)
+    let place = Self.directory.appendingPathComponent(name)
     let (text, differences) = Transcript(try String(contentsOf: place, encoding: .utf8)).run()
     if ProcessInfo.processInfo.environment["FAULTLINE_REWRITE"] == "1" {
       try text.write(to: place, atomically: true, encoding: .utf8)
@@ -27,9 +27,9 @@ struct TranscriptTests {
 
   @Test("The transcript in the documentation produces the output shown there")
   func documentation() throws {
-    let place = Self.folder.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+    let place = Self.directory.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent()
-      .appendingPathComponent("docs/transcripts.md")
+      .appendingPathComponent("docs/internals/transcripts.md")
     let page = try String(contentsOf: place, encoding: .utf8)
     let parts = page.components(separatedBy: "```transcript\n")
     try #require(parts.count == 2)
@@ -43,11 +43,11 @@ struct TranscriptTests {
     for difference in differences { Issue.record("- is written, + happened\n\(difference)") }
   }
 
-  @Test("The folder contains transcripts, and each has expected output")
-  func folderIsFull() throws {
+  @Test("The directory contains transcripts, and each has expected output")
+  func directoryIsFull() throws {
     #expect(Self.names.count > 30)
     for name in Self.names {
-      let text = try String(contentsOf: Self.folder.appendingPathComponent(name), encoding: .utf8)
+      let text = try String(contentsOf: Self.directory.appendingPathComponent(name), encoding: .utf8)
       #expect(text.contains("\n\(Transcript.rule)\n"), "\(name)")
     }
   }

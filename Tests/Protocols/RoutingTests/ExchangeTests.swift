@@ -6,7 +6,8 @@ import Testing
 struct ExchangeTests {
   static func summary(_ state: LinkState, isAnswer: Bool = false) throws -> Message {
     // The summary that the node itself would send next.
-    var (copy, actions) = (state, Outbox<Action>())
+    var copy = state
+    var actions = Outbox<Action>()
     copy.timerFired(&actions)
     guard case .send(.summary(var summary), _)? = actions.popFirst() else { throw Missing() }
     summary.isAnswer = isAnswer
@@ -16,7 +17,8 @@ struct ExchangeTests {
   struct Missing: Error {}
 
   static func answers(_ state: LinkState, _ message: Message) -> [Action] {
-    var (copy, actions) = (state, Outbox<Action>())
+    var copy = state
+    var actions = Outbox<Action>()
     copy.receive(message, from: node(1), &actions)
     return Array(actions)
   }

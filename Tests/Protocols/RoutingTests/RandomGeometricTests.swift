@@ -34,7 +34,8 @@ struct RandomGeometricTests {
     var piece = Array(0..<nodes)
     var edges: [[Int]] = []
     for (rank, pair) in pairs.enumerated() {
-      let (one, other) = (piece[pair.ends[0]], piece[pair.ends[1]])
+      let one = piece[pair.ends[0]]
+      let other = piece[pair.ends[1]]
       guard rank < (nodes * degree + 1) / 2 || one != other else { continue }
       edges.append(pair.ends)
       for index in piece.indices where piece[index] == other { piece[index] = one }

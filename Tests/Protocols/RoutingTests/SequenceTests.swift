@@ -38,7 +38,8 @@ struct SequenceTests {
     for number: UInt64 in 1...20 {
       let one = Advert(origin: node(3), sequence: number, links: [Self.down(1)])
       let other = Advert(origin: node(3), sequence: number, links: [Self.down(2)])
-      var (first, second) = (LinkState(id: node(0), topology: topology), LinkState(id: node(0), topology: topology))
+      var first = LinkState(id: node(0), topology: topology)
+      var second = LinkState(id: node(0), topology: topology)
       _ = Self.heard(&first, one, other, from: 1)
       _ = Self.heard(&second, other, one, from: 1)
       #expect(first.adverts == second.adverts)

@@ -76,7 +76,8 @@ struct TCPTests {
 
   @Test("Both streams arrive whole although packets are lost, duplicated and reordered", arguments: UInt64(1)...30)
   func badNetwork(seed: UInt64) throws {
-    var (pair, digest) = (try Pair(), Digest())
+    var pair = try Pair()
+    var digest = Digest()
     func random(below bound: UInt64) -> Int {
       digest.fold(seed)
       return Int(digest.words.low % bound)
@@ -84,7 +85,9 @@ struct TCPTests {
     pair.delays = { _ in
       (0..<[0, 1, 1, 1, 1, 2][random(below: 6)]).map { _ in .milliseconds(1 + Int64(random(below: 30))) }
     }
-    var (written, read, ended) = ([0, 0], [[UInt8](), []], [false, false])
+    var written = [0, 0]
+    var read = [[UInt8](), []]
+    var ended = [false, false]
     while ended != [true, true], pair.now < .zero + .seconds(300) {
       let host = random(below: 2)
       written[host] += pair.write(Self.long[written[host]...].prefix(random(below: 90_000)), on: host)
@@ -138,7 +141,8 @@ struct TCPTests {
   @Test("A sender waits for a reader for any time, and goes on even if the window update is lost")
   func closedWindow() throws {
     var pair = try Pair()
-    var (written, read) = (0, 0)
+    var written = 0
+    var read = 0
     for _ in 0..<3 {
       written += pair.write(Self.long[written...])
       pair.wait(.seconds(1_000))

@@ -2,8 +2,8 @@ import FaultlinePrimitives
 import FaultlineStorage
 import Testing
 
-/// A folder with files of text.
-private struct Folder {
+/// A directory with files of text.
+private struct Directory {
   var system: FileSystem
 
   init(_ rules: FileSystemRules, _ durable: [String: String] = [:]) {
@@ -45,11 +45,11 @@ private func sectors(_ letters: String) -> String { letters.map { String(repeati
 struct FileSystemTests {
   @Test("Each sector of an overwrite is old or new", arguments: FileSystemRules.allCases)
   func overwrite(rules: FileSystemRules) {
-    var folder = Folder(rules, ["a": sectors("oo")])
-    folder.write(sectors("nn"), to: "a")
-    #expect(folder.states == ["a=oo", "a=on", "a=no", "a=nn"])
-    folder.sync("a")
-    #expect(folder.states == ["a=nn"] && folder.system.isClean)
+    var directory = Directory(rules, ["a": sectors("oo")])
+    directory.write(sectors("nn"), to: "a")
+    #expect(directory.states == ["a=oo", "a=on", "a=no", "a=nn"])
+    directory.sync("a")
+    #expect(directory.states == ["a=nn"] && directory.system.isClean)
   }
 
   @Test(
@@ -58,74 +58,77 @@ struct FileSystemTests {
       (FileSystemRules.ext4, ["a=o", "a=on"]), (.xfs, ["a=o", "a=on"]), (.posix, ["a=o", "a=o.", "a=on"]),
     ])
   func append(rules: FileSystemRules, states: [String]) {
-    var folder = Folder(rules, ["a": "o"])
-    folder.write("n", to: "a", at: 1)
-    #expect(folder.states == Set(states))
+    var directory = Directory(rules, ["a": "o"])
+    directory.write("n", to: "a", at: 1)
+    #expect(directory.states == Set(states))
   }
 
   @Test("Only ext4 writes a file before it replaces another one", arguments: FileSystemRules.allCases)
   func replacement(rules: FileSystemRules) {
-    var folder = Folder(rules, ["a": "o"])
-    folder.write("n", to: "t")
-    folder.rename("t", to: "a")
-    #expect(folder.states.contains("a=") == (rules != .ext4))
-    #expect(folder.states.isSuperset(of: ["a=o", "a=n"]))
+    var directory = Directory(rules, ["a": "o"])
+    directory.write("n", to: "t")
+    directory.rename("t", to: "a")
+    #expect(directory.states.contains("a=") == (rules != .ext4))
+    #expect(directory.states.isSuperset(of: ["a=o", "a=n"]))
   }
 
   @Test("A replacement with both syncs is atomic and durable", arguments: FileSystemRules.allCases)
   func safeReplacement(rules: FileSystemRules) {
-    var folder = Folder(rules, ["a": "o"])
-    folder.write("n", to: "t")
-    folder.sync("t")
-    folder.rename("t", to: "a")
-    #expect(folder.states.isSubset(of: ["a=o", "a=o t=n", "a=n"]) && folder.states.count > 1)
-    folder.sync(".")
-    #expect(folder.states == ["a=n"])
+    var directory = Directory(rules, ["a": "o"])
+    directory.write("n", to: "t")
+    directory.sync("t")
+    directory.rename("t", to: "a")
+    #expect(directory.states.isSubset(of: ["a=o", "a=o t=n", "a=n"]) && directory.states.count > 1)
+    directory.sync(".")
+    #expect(directory.states == ["a=n"])
   }
 
   @Test(
     "With a journal, names keep their order, and the sync of a new file covers its name",
     arguments: FileSystemRules.allCases)
   func names(rules: FileSystemRules) {
-    var folder = Folder(rules)
-    for name in ["a", "b"] { folder.write("", to: name) }
-    #expect(folder.states.contains("b=") == (rules == .posix))
-    folder.sync("b")
-    #expect((folder.states == ["a= b="]) == (rules != .posix))
+    var directory = Directory(rules)
+    for name in ["a", "b"] { directory.write("", to: name) }
+    #expect(directory.states.contains("b=") == (rules == .posix))
+    directory.sync("b")
+    #expect((directory.states == ["a= b="]) == (rules != .posix))
   }
 
   @Test("Old changes are written back, except by the weakest rules", arguments: FileSystemRules.allCases)
   func writeBack(rules: FileSystemRules) {
-    var folder = Folder(rules)
-    folder.write("n", to: "a")
-    folder.system.clock = .zero + .seconds(29)
-    #expect(folder.states.count > 1)
-    folder.system.clock = .zero + .seconds(31)
-    #expect((folder.states == ["a=n"]) == (rules != .posix))
+    var directory = Directory(rules)
+    directory.write("n", to: "a")
+    directory.system.clock = .zero + .seconds(29)
+    #expect(directory.states.count > 1)
+    directory.system.clock = .zero + .seconds(31)
+    #expect((directory.states == ["a=n"]) == (rules != .posix))
   }
 
   @Test("The pages of a failed sync stay readable, and reach the disk only if they are written again")
   func failedSync() {
-    var folder = Folder(.ext4, ["a": "oo"])
-    folder.write("n", to: "a")
-    folder.system.failSync(folder["a"], upTo: folder.system.changes)
-    folder.sync("a")
-    #expect(folder.states == ["a=oo"] && folder.system.content(of: folder["a"]).bytes == Array("no".utf8))
-    #expect(!folder.system.isClean)
-    #expect(folder.system.crash(keeping: .everything).losses[0].sentence.hasSuffix("a sync of them had failed"))
-    folder.write("m", to: "a", at: 1)
-    folder.sync("a")
-    #expect(folder.states == ["a=nm"])
+    var directory = Directory(.ext4, ["a": "oo"])
+    directory.write("n", to: "a")
+    directory.system.failSync(directory["a"], upTo: directory.system.changes)
+    directory.sync("a")
+    #expect(directory.states == ["a=oo"] && directory.system.content(of: directory["a"]).bytes == Array("no".utf8))
+    #expect(!directory.system.isClean)
+    #expect(directory.system.crash(keeping: .everything).losses[0].sentence.hasSuffix("a sync of them had failed"))
+    directory.write("m", to: "a", at: 1)
+    directory.sync("a")
+    #expect(directory.states == ["a=nm"])
   }
 
-  @Test("No state has a cycle of folders, or a name without its file")
-  func folders() {
+  @Test("No state has a cycle of directories, or a name without its file")
+  func directories() {
     var system = FileSystem(.posix)
-    func entry(_ name: String, _ folder: Int) -> FileSystem.Entry { FileSystem.Entry(Array(name.utf8), in: folder) }
-    let (a, b, p) = (system.add(mode: 0o040_700), system.add(mode: 0o040_700), system.add(mode: 0o040_700))
-    let (file, c) = (system.add(mode: 0o100_600), system.add(mode: 0o040_700))
-    for (node, name, folder) in [(a, "a", 0), (b, "b", a), (c, "c", b), (p, "p", 0), (file, "f", 0)] {
-      system.link(node, as: entry(name, folder), isDurable: true)
+    func entry(_ name: String, _ directory: Int) -> FileSystem.Entry { FileSystem.Entry(Array(name.utf8), in: directory) }
+    let a = system.add(mode: 0o040_700)
+    let b = system.add(mode: 0o040_700)
+    let p = system.add(mode: 0o040_700)
+    let file = system.add(mode: 0o100_600)
+    let c = system.add(mode: 0o040_700)
+    for (node, name, directory) in [(a, "a", 0), (b, "b", a), (c, "c", b), (p, "p", 0), (file, "f", 0)] {
+      system.link(node, as: entry(name, directory), isDurable: true)
     }
     system.link(file, as: entry("g", p))
     system.unlink(entry("g", p))
@@ -140,25 +143,25 @@ struct FileSystemTests {
 
   @Test("A sync does not cover what is written while it runs")
   func laterWrite() {
-    var folder = Folder(.posix, ["a": "o"])
-    folder.write("1", to: "a")
-    let begun = folder.system.changes
-    folder.write("2", to: "a")
-    folder.system.sync(folder["a"], upTo: begun)
-    #expect(folder.states == ["a=1", "a=2"])
+    var directory = Directory(.posix, ["a": "o"])
+    directory.write("1", to: "a")
+    let begun = directory.system.changes
+    directory.write("2", to: "a")
+    directory.system.sync(directory["a"], upTo: begun)
+    #expect(directory.states == ["a=1", "a=2"])
   }
 
   @Test("The losses are told, the latest first")
   func sentences() {
-    var folder = Folder(.xfs, ["a": "old", "t": "x"])
-    folder.system.clock = .zero + .milliseconds(3_100)
-    folder.write("longer", to: "a")
-    folder.system.clock = .zero + .seconds(4)
-    folder.rename("t", to: "b")
-    let sentences = folder.system.crash(keeping: .nothing).losses.map { $0.sentence.replacing("\u{A0}", with: " ") }
+    var directory = Directory(.xfs, ["a": "old", "t": "x"])
+    directory.system.clock = .zero + .milliseconds(3_100)
+    directory.write("longer", to: "a")
+    directory.system.clock = .zero + .seconds(4)
+    directory.rename("t", to: "b")
+    let sentences = directory.system.crash(keeping: .nothing).losses.map { $0.sentence.replacing("\u{A0}", with: " ") }
     #expect(
       sentences == [
-        "the rename of t to b was undone: the folder was not synced",
+        "the rename of t to b was undone: the directory was not synced",
         "a has 3 of 6 bytes; written at 3.1 s, never synced",
       ])
   }
@@ -167,18 +170,18 @@ struct FileSystemTests {
     "States with the same identity have the same files, also at different moments",
     arguments: FileSystemRules.allCases)
   func identity(rules: FileSystemRules) {
-    var folder = Folder(rules, ["a": sectors("oo")])
+    var directory = Directory(rules, ["a": sectors("oo")])
     var known: [UInt64: String] = [:]
-    let steps: [(inout Folder) -> Void] = [
+    let steps: [(inout Directory) -> Void] = [
       { $0.write(sectors("nn"), to: "a") }, { $0.write("x", to: "t") }, { $0.sync("a") },
       { $0.rename("t", to: "a") },
       { $0.sync("a") }, { $0.system.resize($0["a"], to: 0) }, { $0.write("y", to: "a") }, { $0.sync(".") },
     ]
     for step in steps {
-      step(&folder)
-      for state in (0..<100).map({ folder.system.crash(keeping: .part($0)) }) {
+      step(&directory)
+      for state in (0..<100).map({ directory.system.crash(keeping: .part($0)) }) {
         #expect(
-          known.updateValue(folder.show(state), forKey: state.identity) ?? folder.show(state) == folder.show(state))
+          known.updateValue(directory.show(state), forKey: state.identity) ?? directory.show(state) == directory.show(state))
       }
     }
     #expect(known.count < 60)
@@ -190,9 +193,9 @@ struct StorageModelTests {
   @Test(
     "The records of simulated programs lose the same sets of sectors as the files of real ones do under `posix`")
   func sameSectors() {
-    var folder = Folder(.posix, ["f": ""])
-    folder.write(String(repeating: "x", count: 3 * 512), to: "f")
-    let ofFiles = folder.states.map { state in state.dropFirst(2).enumerated().filter { $1 == "x" }.map(\.offset) }
+    var directory = Directory(.posix, ["f": ""])
+    directory.write(String(repeating: "x", count: 3 * 512), to: "f")
+    let ofFiles = directory.states.map { state in state.dropFirst(2).enumerated().filter { $1 == "x" }.map(\.offset) }
     let ofRecords = (0..<UInt64(8)).map { bits in
       var rule = CrashRule<Int>(sectorSize: FileSystem.sectorSize) { bits >> ($0 - 1) & 1 == 1 }
       return rule.survivingParts(of: 0..<3 * 512, in: 0).map { $0.lowerBound / 512 }

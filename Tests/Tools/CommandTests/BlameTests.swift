@@ -136,16 +136,16 @@ struct BlameTests {
 
 @Suite("What a node can reach", .enabled(if: ServerRun.isPossible))
 struct IsolationTests {
-  /// Runs a command on a node, after a script has prepared the scenario's folder. Returns the lines of its output.
-  private static func lines(of command: String, after script: String, in folder: String) throws -> [String] {
+  /// Runs a command on a node, after a script has prepared the scenario's directory. Returns the lines of its output.
+  private static func lines(of command: String, after script: String, in directory: String) throws -> [String] {
     let scenario = "{faultline: 1, name: s, duration: 2s, expect: [safety], cluster: {nodes: 1, program: server}}"
-    try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
-    try command.write(toFile: "\(folder)/node.py", atomically: true, encoding: .utf8)
+    try scenario.write(toFile: "\(directory)/s.yaml", atomically: true, encoding: .utf8)
+    try command.write(toFile: "\(directory)/node.py", atomically: true, encoding: .utf8)
     let run =
       "\(Tool.path) run s.yaml --quiet --no-report --set 'cluster.server.command=python3 -Su /scenario/node.py; sleep 9'"
-    let answer = try Tool.run(["-c", script.replacing("RUN", with: run)], in: folder, program: "/bin/sh")
+    let answer = try Tool.run(["-c", script.replacing("RUN", with: run)], in: directory, program: "/bin/sh")
     try #require(answer.status == 0, "\(answer.text)")
-    let log = try #require(try Tool.files(in: "\(folder)/results").first { $0.key.hasSuffix("output.log") })
+    let log = try #require(try Tool.files(in: "\(directory)/results").first { $0.key.hasSuffix("output.log") })
     return String(decoding: log.value, as: UTF8.self).split(separator: "\n").map {
       String($0.split(separator: "| ")[1])
     }
@@ -163,17 +163,17 @@ struct IsolationTests {
     "Under root, a node cannot read what only root may read", .enabled(if: geteuid() == 0),
     arguments: ["755", "700"])
   func rootsFiles(mode: String) throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let lines = try Self.lines(
         of: Self.attempt + "for name in 'open', 'secret', 'group': attempt(open, '/scenario/' + name)",
-        after: "touch open secret group; chmod 600 secret; chmod 060 group; chmod \(mode) .; RUN", in: folder)
+        after: "touch open secret group; chmod 600 secret; chmod 060 group; chmod \(mode) .; RUN", in: directory)
       #expect(lines == ["ok", "EACCES", "EACCES"])
     }
   }
 
-  @Test("A node reaches no real process through a socket or a pipe in a mounted folder")
+  @Test("A node reaches no real process through a socket or a pipe in a mounted directory")
   func realEndpoints() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let listener = """
         import os, socket, subprocess, sys
         os.umask(0)
@@ -182,7 +182,7 @@ struct IsolationTests {
         pipe = os.open("pipe", os.O_RDWR); os.write(pipe, b"secret")
         sys.exit(subprocess.run(sys.argv[1:]).returncode or os.read(pipe, 99) != b"secret")
         """
-      try listener.write(toFile: "\(folder)/real.py", atomically: true, encoding: .utf8)
+      try listener.write(toFile: "\(directory)/real.py", atomically: true, encoding: .utf8)
       let node = """
         connect = lambda path: attempt(socket.socket(1).connect, path)
         os.symlink("/scenario/stream", "link"); connect("/scenario/stream"); connect("link")
@@ -195,7 +195,7 @@ struct IsolationTests {
         connect("/proc/self/fd/%d" % os.open("link", os.O_PATH))
         own = socket.socket(1); own.bind("own"); own.listen(); connect("own")
         connect("/proc/self/fd/%d/own" % os.open(".", os.O_PATH))
-        # A decoy at the path that the name of a deleted folder leads to.
+        # A decoy at the path that the name of a deleted directory leads to.
         os.makedirs("/tmp/a/b"); os.mkdir("/tmp/scenario"); open("/tmp/scenario/stream", "w"); os.mkdir("x")
         os.symlink("/tmp/a/b", "x (deleted)"); os.chdir("x"); os.rmdir("../x"); connect("../../scenario/stream")
         # An address that the kernel can read and a tracer cannot.
@@ -204,7 +204,7 @@ struct IsolationTests {
         client, address = socket.socket(1), ctypes.byref(ctypes.c_char.from_buffer(page))
         print(ctypes.CDLL(None).connect(client.fileno(), address, 110))
         """
-      let lines = try Self.lines(of: Self.attempt + node, after: "\(ServerRun.python) real.py RUN", in: folder)
+      let lines = try Self.lines(of: Self.attempt + node, after: "\(ServerRun.python) real.py RUN", in: directory)
       #expect(lines == Array(repeating: "EACCES", count: 8) + ["ok", "ok", "ENOENT", "-1"])
     }
   }

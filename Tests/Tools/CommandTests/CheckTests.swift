@@ -4,8 +4,8 @@ import Testing
 @Suite("faultline check")
 struct CheckTests {
   static func check(_ text: String, _ name: String, _ arguments: String...) throws -> Tool.Answer {
-    try Tool.within { (folder: String) throws -> Tool.Answer in
-      let path = "\(folder)/\(name)"
+    try Tool.within { (directory: String) throws -> Tool.Answer in
+      let path = "\(directory)/\(name)"
       try Data(text.utf8).write(to: URL(fileURLWithPath: path))
       return try Tool.run(["check", path] + arguments)
     }
@@ -56,12 +56,12 @@ struct CheckTests {
       allowed.status == 0 && allowed.output.contains("found G2-item, which rules out repeatable-read"), "\(allowed)"
     )
     #expect(try Self.check(skew, "h.edn", "--guarantee", "read-your-writes").status == 64)
-    try Tool.within { (folder: String) throws -> Void in
-      let answer = try Self.check(skew, "h.edn", "--report", "\(folder)/page.html")
+    try Tool.within { (directory: String) throws -> Void in
+      let answer = try Self.check(skew, "h.edn", "--report", "\(directory)/page.html")
       #expect(
         answer.status == 1 && answer.output.contains("T0 → T1 (rw): T0 missed 1 in key a, which T1 appended"),
         "\(answer)")
-      let page = try String(contentsOfFile: "\(folder)/page.html", encoding: .utf8)
+      let page = try String(contentsOfFile: "\(directory)/page.html", encoding: .utf8)
       #expect(page.contains("<svg") && page.contains("T1 missed 1 in key b, which T0 appended"))
     }
   }
@@ -124,21 +124,21 @@ struct CheckTests {
       "(head -n 2 h.edn | gzip; tail -n 2 h.edn | gzip) > h.gz; $F check h.gz --model register",
     ])
   func pipes(_ command: String) throws {
-    try Tool.within { (folder: String) throws -> Void in
-      try Data((Self.stale + "\n").utf8).write(to: URL(fileURLWithPath: "\(folder)/h.edn"))
+    try Tool.within { (directory: String) throws -> Void in
+      try Data((Self.stale + "\n").utf8).write(to: URL(fileURLWithPath: "\(directory)/h.edn"))
       let answer = try Tool.run(
-        ["-c", command], in: folder, environment: ["F": Tool.path], program: "/bin/bash")
+        ["-c", command], in: directory, environment: ["F": Tool.path], program: "/bin/bash")
       #expect(answer.status == 1 && answer.output.contains("not linearizable"), "\(answer)")
     }
   }
 
   @Test("The history of a run can be checked again, with one JSON verdict per guarantee")
   func ownHistory() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      #expect(try Tool.run("run", Tool.leaderCrash, "--out", folder, "--quiet").status == 0)
-      let history = try #require(try Tool.files(in: folder).keys.first { $0.hasSuffix("history.jsonl") })
+    try Tool.within { (directory: String) throws -> Void in
+      #expect(try Tool.run("run", Tool.leaderCrash, "--out", directory, "--quiet").status == 0)
+      let history = try #require(try Tool.files(in: directory).keys.first { $0.hasSuffix("history.jsonl") })
       let answer = try Tool.run(
-        "check", "\(folder)/\(history)", "--format", "json", "--guarantee", "linearizable", "--guarantee",
+        "check", "\(directory)/\(history)", "--format", "json", "--guarantee", "linearizable", "--guarantee",
         "read-your-writes", "--guarantee", "monotonic-reads", "--guarantee", "monotonic-writes",
         "--guarantee", "committed-reads")
       #expect(answer.status == 0, "\(answer.errors)")

@@ -23,8 +23,8 @@ struct ClusterTests {
   @Test("The scenario that a run stores repeats the run")
   func stored() throws {
     let place = try Workspace(Self.twoRoles, "faults: [{at: 1s, for: 3s, upgrade: {nodes: app}}]")
-    let folder = try Tool.object(place.faultline("run", "run.yaml", "--format", "json").output)["artifacts"]
-    let replay = try place.faultline("replay", "\(folder ?? "")")
+    let directory = try Tool.object(place.faultline("run", "run.yaml", "--format", "json").output)["artifacts"]
+    let replay = try place.faultline("replay", "\(directory ?? "")")
     #expect(replay.status == 0, "\(replay.text)")
   }
 

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Compose files", .enabled(if: ComposeProject.isPossible))
 struct ComposeTests {
-  @Test("A service gets its variables, words, user, folder and names")
+  @Test("A service gets its variables, words, user, directory and names")
   func environment() throws {
     let project = try ComposeProject(
       """
@@ -88,7 +88,7 @@ struct ComposeTests {
     #expect(try project.said() == ["has", "has 1"])
   }
 
-  @Test("Read-only files and folders cannot be written, or else a warning says so")
+  @Test("Read-only files and directories cannot be written, or else a warning says so")
   func readOnly() throws {
     let project = try ComposeProject(
       "services: {a: {image: ./root, command: sh /a/start, volumes: ['./in:/a:ro', './in/start:/b:ro', './in:/c:ro', /c/inner]}}",
@@ -134,14 +134,14 @@ struct ComposeTests {
     #expect(try project.run(file: "h/finding-1.yaml").status == 1)
   }
 
-  @Test("Volumes and new folders are on the disk, and the real folder of a volume never changes")
+  @Test("Volumes and new directories are on the disk, and the real directory of a volume never changes")
   func disk() throws {
     let script = """
       #!/bin/sh
       echo say $(cat /conf/a /bin/store/a /new/a /memory/a 2>/dev/null)
       sleep 21
       mkdir -p /new
-      for folder in /conf /bin/store /new /memory; do echo $folder >$folder/a; done
+      for directory in /conf /bin/store /new /memory; do echo $directory >$directory/a; done
       sleep 999
       """
     let project = try ComposeProject(
@@ -149,7 +149,7 @@ struct ComposeTests {
       files: ["conf/a": "given", "root/start": script])
     _ = try project.run("faults=[{at: 2s, for: 1s, crash: a}, {at: 4s, for: 1s, power: a, keeps: nothing}]")
     #expect(try project.said() == ["given", "/conf /bin/store /new /memory", "given"])
-    #expect(try String(contentsOfFile: "\(project.folder)/conf/a", encoding: .utf8) == "given")
+    #expect(try String(contentsOfFile: "\(project.directory)/conf/a", encoding: .utf8) == "given")
   }
 
   @Test("An upgrade brings another image, and keeps the data")
@@ -176,12 +176,12 @@ struct ComposeTests {
     )
     let answer = try project.run()
     #expect(
-      try answer.status == 0 && FileManager.default.contentsOfDirectory(atPath: "\(project.folder)/real").isEmpty,
+      try answer.status == 0 && FileManager.default.contentsOfDirectory(atPath: "\(project.directory)/real").isEmpty,
       "\(answer.text)")
   }
 
   @Test(
-    "What cannot be honored, or reaches outside of the folder, is named",
+    "What cannot be honored, or reaches outside of the directory, is named",
     arguments: [
       ("image: ./root, ports: ['80:80'], privileged: true", 0, "no effect: ports (a), privileged (a)"),
       (
@@ -269,11 +269,11 @@ struct ComposeTests {
     #expect(try project.run().errors.contains("a1, a2: other nodes do not see changes of /app,"))
   }
 
-  @Test("A file cannot take the place of a folder that the machine needs")
-  func fileAsFolder() throws {
+  @Test("A file cannot take the place of a directory that the machine needs")
+  func fileAsDirectory() throws {
     let answer = try ComposeProject(
       "services: {a: {image: ./root, command: sleep 9, volumes: ['./compose.yaml:/etc']}}"
     ).run()
-    #expect(answer.status == 69 && answer.errors.contains("expected a folder"), "\(answer.text)")
+    #expect(answer.status == 69 && answer.errors.contains("expected a directory"), "\(answer.text)")
   }
 }

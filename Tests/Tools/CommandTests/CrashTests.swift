@@ -3,16 +3,16 @@ import Testing
 
 @Suite("Crash states, and faults at a place", .enabled(if: ServerRun.isPossible))
 struct CrashTests {
-  /// The stores of `scenarios/servers/crashes`, built in a folder of their own.
+  /// The stores of `scenarios/servers/crashes`, built in a directory of their own.
   private static let stores: String? = {
-    let folder = FileManager.default.temporaryDirectory.path + "/faultline-test-stores"
+    let directory = FileManager.default.temporaryDirectory.path + "/faultline-test-stores"
     let source = URL(fileURLWithPath: #filePath + "/../../../../scenarios/servers/crashes").standardized.path
-    let script = "rm -rf '\(folder)' && cp -r '\(source)' '\(folder)' && sh '\(folder)/build.sh'"
+    let script = "rm -rf '\(directory)' && cp -r '\(source)' '\(directory)' && sh '\(directory)/build.sh'"
     guard let shell = try? Process.run(URL(fileURLWithPath: "/bin/sh"), arguments: ["-c", script]) else {
       return nil
     }
     shell.waitUntilExit()
-    return shell.terminationStatus == 0 ? folder : nil
+    return shell.terminationStatus == 0 ? directory : nil
   }()
 
   /// The lines of the program, without those that Faultline adds.
@@ -22,7 +22,7 @@ struct CrashTests {
 
   // MARK: Crash states
 
-  @Test("A loss of power undoes renames, links and removals of files and folders")
+  @Test("A loss of power undoes renames, links and removals of files and directories")
   func names() throws {
     let program = """
       if not os.path.exists("d") and not os.path.exists("e"):
@@ -85,10 +85,10 @@ struct CrashTests {
       {faultline: 1, name: run, duration: 5s, expect: [safety], faults: [\(faults)], cluster: {nodes: 1, program: server,
       server: {command: python3 -S /scenario/node.py, files: {f: \(String(repeating: "o", count: 8_192))}}}}
       """
-    try Tool.within { folder in
-      try program.write(toFile: "\(folder)/node.py", atomically: true, encoding: .utf8)
-      try scenario.write(toFile: "\(folder)/run.yaml", atomically: true, encoding: .utf8)
-      let answer = try Tool.run("crashes", "run.yaml", "--shrink", "1ms", in: folder)
+    try Tool.within { directory in
+      try program.write(toFile: "\(directory)/node.py", atomically: true, encoding: .utf8)
+      try scenario.write(toFile: "\(directory)/run.yaml", atomically: true, encoding: .utf8)
+      let answer = try Tool.run("crashes", "run.yaml", "--shrink", "1ms", in: directory)
       #expect(answer.status == 1 && !answer.text.contains("inconclusive"), "\(answer.text)")
     }
   }
@@ -228,16 +228,16 @@ struct CrashTests {
   @Test("Random faults find a defect between two calls, and it shrinks to its place")
   func search() throws {
     let scenario = try #require(Self.stores) + "/general.yaml"
-    try Tool.within { folder in
+    try Tool.within { directory in
       let defect = ["--set", "cluster.server.environment.DEFECT=remove-then-rename"]
       let seed = try #require(
         (1...20).first {
-          try Tool.run(["run", scenario, "--seed", "\($0)", "--artifacts", "none"] + defect, in: folder).status == 1
+          try Tool.run(["run", scenario, "--seed", "\($0)", "--artifacts", "none"] + defect, in: directory).status == 1
         })
       _ = try Tool.run(
-        ["shrink", scenario, "--seed", "\(seed)", "--out", "small.yaml", "--budget", "10s"] + defect, in: folder)
-      #expect(try String(contentsOfFile: "\(folder)/small.yaml", encoding: .utf8).contains("when: {"))
-      #expect(try Tool.run("run", "small.yaml", "--twice", in: folder).status == 1)
+        ["shrink", scenario, "--seed", "\(seed)", "--out", "small.yaml", "--budget", "10s"] + defect, in: directory)
+      #expect(try String(contentsOfFile: "\(directory)/small.yaml", encoding: .utf8).contains("when: {"))
+      #expect(try Tool.run("run", "small.yaml", "--twice", in: directory).status == 1)
     }
   }
 
@@ -248,15 +248,15 @@ struct CrashTests {
       "--until", "20ms",
       "--shrink", "2s",
     ]
-    try Tool.within { folder in
-      let first = try Tool.run(command + ["--shard", "1/2"], in: folder)
+    try Tool.within { directory in
+      let first = try Tool.run(command + ["--shard", "1/2"], in: directory)
       #expect(first.text.contains("; the other parts have"), "\(first.text)")
-      let whole = try Tool.run(command, in: folder)
+      let whole = try Tool.run(command, in: directory)
       #expect(whole.status == 1 && whole.text.contains("trials have a result"), "\(whole.text)")
-      #expect(whole.text.contains("was undone: the folder was not synced"))
-      #expect(try Tool.run("run", "results/crashes/general/cause-1.yaml", in: folder).status == 1)
+      #expect(whole.text.contains("was undone: the directory was not synced"))
+      #expect(try Tool.run("run", "results/crashes/general/cause-1.yaml", in: directory).status == 1)
       // The results of another program are not used.
-      let twin = try Tool.run(command + ["--set", "cluster.server.environment.TWIN=twin"], in: folder)
+      let twin = try Tool.run(command + ["--set", "cluster.server.environment.TWIN=twin"], in: directory)
       #expect(twin.status == 0 && twin.text.contains(/Of (\d+) trials, \1 passed/), "\(twin.text)")
     }
   }

@@ -10,7 +10,7 @@ struct ExternalTests {
     }
   }
 
-  private static let folder = "\(Tool.root)/scenarios/external"
+  private static let directory = "\(Tool.root)/scenarios/external"
 
   private static let clang =
     (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/clang" }.first {
@@ -52,14 +52,14 @@ struct ExternalTests {
         scenario: "log", interpreter: "python3", program: "log.py", defect: "--silent", verdict: "✗ converges"),
     ].filter { isInstalled($0.interpreter) })
   func examples(example: Example) throws {
-    try Tool.within { folder in
-      let run = ["run", "\(Self.folder)/\(example.scenario).yaml", "--out", folder]
+    try Tool.within { directory in
+      let run = ["run", "\(Self.directory)/\(example.scenario).yaml", "--out", directory]
       let right = try Tool.run(run + ["--twice", "--seeds", "1..3"])
       #expect(right.status == 0, "\(right.output)\(right.errors)")
       #expect(!right.output.contains("perhaps not"))
 
-      let command = "cluster.program.command=[\(Self.folder)/nodes/\(example.program), \(example.defect)]"
-      let wrong = try Tool.run(run + ["--set", command, "--set", "settle.within=5s"], in: folder)
+      let command = "cluster.program.command=[\(Self.directory)/nodes/\(example.program), \(example.defect)]"
+      let wrong = try Tool.run(run + ["--set", command, "--set", "settle.within=5s"], in: directory)
       #expect(wrong.status == 1)
       #expect(wrong.output.contains(example.verdict), "\(wrong.output)")
     }
@@ -67,28 +67,28 @@ struct ExternalTests {
 
   @Test("A compiled program runs as a script does", .enabled(if: isInstalled("clang")))
   func compiled() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let compiler = try Tool.run(
-        ["-O1", "-o", "store", "\(Self.folder)/nodes/store.c"], in: folder, program: Self.clang)
+        ["-O1", "-o", "store", "\(Self.directory)/nodes/store.c"], in: directory, program: Self.clang)
       #expect(compiler.status == 0, "\(compiler.errors)")
-      let run = ["run", "\(Self.folder)/store.yaml", "--out", folder]
+      let run = ["run", "\(Self.directory)/store.yaml", "--out", directory]
       let right = try Tool.run(
-        run + ["--twice", "--seeds", "1..3", "--set", "cluster.program.command=[./store]"], in: folder)
+        run + ["--twice", "--seeds", "1..3", "--set", "cluster.program.command=[./store]"], in: directory)
       #expect(right.status == 0, "\(right.output)\(right.errors)")
-      let wrong = try Tool.run(run + ["--set", "cluster.program.command=[./store, --cache]"], in: folder)
+      let wrong = try Tool.run(run + ["--set", "cluster.program.command=[./store, --cache]"], in: directory)
       #expect(wrong.status == 1 && wrong.output.contains("missed linearizable"), "\(wrong.output)")
     }
   }
 
   /// Runs a node in Python whose answers to `init` come from `body`.
-  private func run(_ node: String, _ arguments: String..., in folder: String) throws -> Tool.Answer {
-    try node.write(toFile: "\(folder)/node.py", atomically: true, encoding: .utf8)
+  private func run(_ node: String, _ arguments: String..., in directory: String) throws -> Tool.Answer {
+    try node.write(toFile: "\(directory)/node.py", atomically: true, encoding: .utf8)
     let scenario = """
       {faultline: 1, name: node, duration: 20s, cluster: {nodes: 2, program: {command: [python3, node.py]}},
       workload: {type: echo, clients: 2, rate: 5/s}, expect: [safety]}
       """
-    try scenario.write(toFile: "\(folder)/node.yaml", atomically: true, encoding: .utf8)
-    return try Tool.run(["run", "node.yaml"] + arguments, in: folder)
+    try scenario.write(toFile: "\(directory)/node.yaml", atomically: true, encoding: .utf8)
+    return try Tool.run(["run", "node.yaml"] + arguments, in: directory)
   }
 
   @Test(
@@ -109,8 +109,8 @@ struct ExternalTests {
       ),
     ])
   func defects(node: String, invariant: String, sentence: String, detail: String) throws {
-    try Tool.within { folder in
-      let answer = try run(node, in: folder)
+    try Tool.within { directory in
+      let answer = try run(node, in: directory)
       #expect(answer.status == 1)
       let words = answer.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
       #expect(
@@ -121,7 +121,7 @@ struct ExternalTests {
 
   @Test("The first node of the documentation runs with the scenario that `init` writes")
   func documentation() throws {
-    let page = try String(contentsOfFile: "\(Tool.root)/docs/your-own-programs.md", encoding: .utf8)
+    let page = try String(contentsOfFile: "\(Tool.root)/docs/how-to/your-own-programs.md", encoding: .utf8)
     let node = page.components(separatedBy: "```python\n")[1].components(separatedBy: "```")[0]
     let commands = page.split(separator: "\n").filter {
       $0.hasPrefix("    ./faultline ") && $0.contains("echo.yaml")
@@ -129,17 +129,17 @@ struct ExternalTests {
       $0.split(separator: " ").dropFirst().map(String.init)
     }
     #expect(commands.count == 2)
-    try Tool.within { folder in
-      try node.write(toFile: "\(folder)/node.py", atomically: true, encoding: .utf8)
+    try Tool.within { directory in
+      try node.write(toFile: "\(directory)/node.py", atomically: true, encoding: .utf8)
       for command in commands {
-        let answer = try Tool.run(command, in: folder)
+        let answer = try Tool.run(command, in: directory)
         #expect(answer.status == 0, "\(answer.output)\(answer.errors)")
       }
-      let scenario = try String(contentsOfFile: "\(folder)/echo.yaml", encoding: .utf8)
+      let scenario = try String(contentsOfFile: "\(directory)/echo.yaml", encoding: .utf8)
       let shown = page.components(separatedBy: "```yaml\n")[1].components(separatedBy: "```")[0]
       for line in shown.split(separator: "\n") { #expect(scenario.contains(line)) }
       #expect(
-        try Tool.run("init", "echo.yaml", "--workload", "echo", "--", "python3", "node.py", in: folder).status == 65
+        try Tool.run("init", "echo.yaml", "--workload", "echo", "--", "python3", "node.py", in: directory).status == 65
       )
     }
   }
@@ -156,8 +156,8 @@ struct ExternalTests {
 
   @Test("In real time, a program is judged too, and the run says that it cannot be repeated")
   func realTime() throws {
-    try Tool.within { folder in
-      let answer = try run(Self.echo, "--set", "cluster.program.time=real", "--set", "duration=3s", in: folder)
+    try Tool.within { directory in
+      let answer = try run(Self.echo, "--set", "cluster.program.time=real", "--set", "duration=3s", in: directory)
       #expect(answer.status == 0, "\(answer.output)\(answer.errors)")
       #expect(answer.output.contains("ran in real time"))
     }
@@ -165,14 +165,14 @@ struct ExternalTests {
 
   @Test("Nodes can have other programs, and a rolling restart brings in a new version")
   func versions() throws {
-    try Tool.within { folder in
-      try Self.echo.write(toFile: "\(folder)/new.py", atomically: true, encoding: .utf8)
+    try Tool.within { directory in
+      try Self.echo.write(toFile: "\(directory)/new.py", atomically: true, encoding: .utf8)
       let new = "{program: {command: [python3, new.py]}}"
       let answer = try run(
         Self.echo, "--set", "cluster.variants={new: \(new)}", "--set",
         "cluster.nodes=[{name: a, program: {command: [python3, new.py]}}, b]", "--set",
         "faults=[{at: 2s, for: 10s, rolling_restart: {nodes: all, each: 500ms, between: 1s, variant: new}}]",
-        in: folder)
+        in: directory)
       #expect(answer.status == 0, "\(answer.output)\(answer.errors)")
       #expect(answer.output.contains("2 processes crashed"), "\(answer.output)")
     }
@@ -188,8 +188,8 @@ struct ExternalTests {
       ("expect=[linearizable]", "this is about a key-value store"),
     ])
   func refusals(setting: String, message: String) throws {
-    try Tool.within { folder in
-      let answer = try run(Self.echo, "--set", setting, in: folder)
+    try Tool.within { directory in
+      let answer = try run(Self.echo, "--set", setting, in: directory)
       #expect(answer.status == 65)
       #expect(answer.errors.contains(message), "\(answer.errors)")
     }

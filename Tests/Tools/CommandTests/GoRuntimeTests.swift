@@ -32,7 +32,7 @@ struct GoRuntimeTests {
       "nodes: 1, server: {command: /scenario/main}", "disks: {sync: 500ms}", files: ["main.go": Self.source])
     let build = try Process.run(
       URL(fileURLWithPath: "/usr/bin/go"),
-      arguments: ["build", "-o", "\(place.folder)/main", "\(place.folder)/main.go"])
+      arguments: ["build", "-o", "\(place.directory)/main", "\(place.directory)/main.go"])
     build.waitUntilExit()
     let text = try place.faultline("run", "run.yaml", "--set", "duration=2s", "--log", "--log-kind", "call").output
     #expect(text.matches(of: /nanosleep\(.*waits/).count < 50)

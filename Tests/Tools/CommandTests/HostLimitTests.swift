@@ -58,13 +58,13 @@ struct HostLimitTests {
       "nodes: 1, server: {command: \(ServerRun.python) -Su /scenario/main.py}",
       "faults: [{at: 1s, for: 1s, crash: n1}]",
       files: ["main.py": main, "library.py": state == "stale" ? "pass" : "print('current')"])
-    if state != "missing" { try Tool.run(["-m", "compileall", "."], in: place.folder, program: ServerRun.python) }
+    if state != "missing" { try Tool.run(["-m", "compileall", "."], in: place.directory, program: ServerRun.python) }
     if state == "stale" {
-      try "print('current')".write(toFile: "\(place.folder)/library.py", atomically: true, encoding: .utf8)
+      try "print('current')".write(toFile: "\(place.directory)/library.py", atomically: true, encoding: .utf8)
     }
     #expect(try place.run().status == 0)
     #expect(try place.log("compiled").count == (state == "valid" ? 0 : 1) && place.log("current").count == 2)
-    #expect(FileManager.default.fileExists(atPath: "\(place.folder)/__pycache__") == (state != "missing"))
+    #expect(FileManager.default.fileExists(atPath: "\(place.directory)/__pycache__") == (state != "missing"))
   }
 
   @Test("Compiled sources keep their times in images and volumes", .enabled(if: ComposeProject.isPossible))
@@ -124,7 +124,7 @@ struct HostLimitTests {
   }
 
   /// Runs Faultline under a seccomp filter that fails one system call with EPERM.
-  private func faultline(_ arguments: String..., denying call: Int, in folder: String? = nil) throws -> Tool.Answer
+  private func faultline(_ arguments: String..., denying call: Int, in directory: String? = nil) throws -> Tool.Answer
   {
     let launcher = """
       import ctypes, os, struct, sys
@@ -133,7 +133,7 @@ struct HostLimitTests {
       assert not prctl(38, 1, 0, 0, 0) and not prctl(22, 2, struct.pack("HP", 4, ctypes.addressof(code)))
       os.execv(sys.argv[1], sys.argv[1:])
       """
-    return try Tool.run(["-c", launcher, Tool.path] + arguments, in: folder, program: ServerRun.python)
+    return try Tool.run(["-c", launcher, Tool.path] + arguments, in: directory, program: ServerRun.python)
   }
 
   @Test(
@@ -142,7 +142,7 @@ struct HostLimitTests {
   func deniedCall(number: Int, name: String) throws {
     let place = try Workspace("nodes: 1, server: {command: sleep 99}")
     defer { extendLifetime(place) }
-    let answer = try faultline("run", "run.yaml", denying: number, in: place.folder)
+    let answer = try faultline("run", "run.yaml", denying: number, in: place.directory)
     #expect(answer.status == 69 && answer.text.contains(name), "\(answer.text)")
   }
 

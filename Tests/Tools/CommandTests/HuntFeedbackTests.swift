@@ -3,11 +3,11 @@ import Testing
 
 @Suite("The feedback of a hunt", .enabled(if: ServerRun.isPossible))
 struct HuntFeedbackTests {
-  private func hunt(_ defect: String, _ arguments: String..., in folder: String) throws -> Tool.Answer {
+  private func hunt(_ defect: String, _ arguments: String..., in directory: String) throws -> Tool.Answer {
     let scenario = [
       "\(Tool.root)/scenarios/servers/hunts/windows.yaml", "--set", "cluster.server.environment.DEFECT=\(defect)",
     ]
-    return try Tool.run(["hunt"] + scenario + arguments, in: folder)
+    return try Tool.run(["hunt"] + scenario + arguments, in: directory)
   }
 
   private func rows(_ file: String) throws -> [String] {
@@ -19,45 +19,45 @@ struct HuntFeedbackTests {
     "It aims at what is new, and so finds a defect in a narrow window",
     arguments: [("file", 1), ("recovery", 2), ("line", 1), ("function", 1)])
   func finds(defect: String, faults: Int) throws {
-    try Tool.within { folder in
-      let answer = try hunt(defect, "--runs", "400", "--fail-fast", "--out", "h", in: folder)
+    try Tool.within { directory in
+      let answer = try hunt(defect, "--runs", "400", "--fail-fast", "--out", "h", in: directory)
       #expect(
         answer.status == 1 && (faults...faults + 1).contains(answer.output.count { $0 == "↯" }), "\(answer.text)")
       // This run has no probes.
-      #expect(try Tool.run("run", "h/finding-1.yaml", in: folder).status == 1)
+      #expect(try Tool.run("run", "h/finding-1.yaml", in: directory).status == 1)
     }
   }
 
   @Test("It accuses no twin, and names the functions that it has not reached", arguments: ["recovery", "function"])
   func twin(defect: String) throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let answer = try hunt(
-        defect, "--runs", "40", "--set", "cluster.server.environment.TWIN=twin", "--out", "h", in: folder)
+        defect, "--runs", "40", "--set", "cluster.server.environment.TWIN=twin", "--out", "h", in: directory)
       #expect(answer.status == 0, "\(answer.text)")
-      let unreached = try rows("\(folder)/h/unreached.txt")
+      let unreached = try rows("\(directory)/h/unreached.txt")
       #expect(unreached.contains("windows use_lease") && !unreached.contains("windows recover"))
     }
   }
 
   @Test("Guided runs are the same on any number of cores, and if the hunt goes on later")
   func repeatable() throws {
-    try Tool.within { folder in
-      _ = try hunt("recovery", "--runs", "24", "--jobs", "1", "--no-report", "--out", "whole", in: folder)
+    try Tool.within { directory in
+      _ = try hunt("recovery", "--runs", "24", "--jobs", "1", "--no-report", "--out", "whole", in: directory)
       for _ in 1...2 {
-        _ = try hunt("recovery", "--runs", "12", "--jobs", "4", "--no-report", "--out", "later", in: folder)
+        _ = try hunt("recovery", "--runs", "12", "--jobs", "4", "--no-report", "--out", "later", in: directory)
       }
-      let whole = try rows("\(folder)/whole/trials-1-of-1.jsonl")
+      let whole = try rows("\(directory)/whole/trials-1-of-1.jsonl")
       #expect(whole.count == 24 && whole.contains { $0.contains(#""aim""#) })
-      #expect(try rows("\(folder)/later/trials-1-of-1.jsonl") == whole)
+      #expect(try rows("\(directory)/later/trials-1-of-1.jsonl") == whole)
     }
   }
 
   @Test("A hunt knows the corpus of a part that has run before it")
   func merged() throws {
-    try Tool.within { folder in
-      _ = try hunt("line", "--runs", "12", "--shard", "2/2", "--no-report", "--out", "h", in: folder)
-      _ = try hunt("line", "--runs", "12", "--no-report", "--out", "h", in: folder)
-      let behaviors = try ["2-of-2", "1-of-1"].flatMap { try rows("\(folder)/h/trials-\($0).jsonl") }.flatMap {
+    try Tool.within { directory in
+      _ = try hunt("line", "--runs", "12", "--shard", "2/2", "--no-report", "--out", "h", in: directory)
+      _ = try hunt("line", "--runs", "12", "--no-report", "--out", "h", in: directory)
+      let behaviors = try ["2-of-2", "1-of-1"].flatMap { try rows("\(directory)/h/trials-\($0).jsonl") }.flatMap {
         row in
         row.firstMatch(of: /"behaviors":\[([\d,]*)\]/)?.1.split(separator: ",") ?? []
       }
@@ -90,8 +90,8 @@ struct HuntFeedbackTests {
 
   @Test("A hunt ends at once if the server does not start")
   func noStart() throws {
-    try Tool.within { folder in
-      let answer = try hunt("file", "--set", "cluster.server.command=/bin/false", "--runs", "50", in: folder)
+    try Tool.within { directory in
+      let answer = try hunt("file", "--set", "cluster.server.command=/bin/false", "--runs", "50", in: directory)
       #expect(answer.status == 1 && answer.text.contains(", 0 runs."), "\(answer.text)")
       #expect(answer.text.contains("(without any fault)") && !answer.text.contains("More time"))
     }
@@ -147,7 +147,7 @@ struct HuntFeedbackTests {
       "nodes: 1, server: {command: sleep 99, client: {ready: etcd, options: {port: 7000, lease: 3, reads: local}}}",
       "workload: {type: register, think: 1s}")
     let written = try place.faultline("validate", "run.yaml", "--show").output
-    try written.write(toFile: "\(place.folder)/again.yaml", atomically: true, encoding: .utf8)
+    try written.write(toFile: "\(place.directory)/again.yaml", atomically: true, encoding: .utf8)
     let answer = try place.faultline("validate", "again.yaml")
     #expect(answer.status == 0, "\(answer.text)")
   }

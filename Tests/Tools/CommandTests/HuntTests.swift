@@ -6,12 +6,12 @@ struct HuntTests {
   /// Raft on disks that do not sync.
   private static let lazy = [Tool.leaderCrash, "--set", "disks={lost: 100%, budget: unlimited}"]
 
-  private func hunt(_ scenario: [String], _ arguments: String..., in folder: String) throws -> Tool.Answer {
-    try Tool.run(["hunt", "--shrink", "5s"] + scenario + arguments, in: folder)
+  private func hunt(_ scenario: [String], _ arguments: String..., in directory: String) throws -> Tool.Answer {
+    try Tool.run(["hunt", "--shrink", "5s"] + scenario + arguments, in: directory)
   }
 
-  private func trials(_ part: String, in folder: String) throws -> [String] {
-    try Tool.files(in: "\(folder)/\(part)").filter { $0.key.contains("trials-") }.values
+  private func trials(_ part: String, in directory: String) throws -> [String] {
+    try Tool.files(in: "\(directory)/\(part)").filter { $0.key.contains("trials-") }.values
       .flatMap { String(decoding: $0, as: UTF8.self).split(separator: "\n") }
       .map { try Tool.object(String($0)) }.map {
         "\($0["trial"] ?? "") \($0["verdict"] ?? "") \($0["sentence"] ?? "")"
@@ -21,11 +21,11 @@ struct HuntTests {
   @Test(
     "It finds a disk that lies without being told, and leaves a scenario that fails, its page and a JUnit report")
   func finds() throws {
-    try Tool.within { folder in
-      let answer = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", "--junit", "j.xml", in: folder)
+    try Tool.within { directory in
+      let answer = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", "--junit", "j.xml", in: directory)
       #expect(answer.status == 1 && answer.errors.contains("own faults are left out"), "\(answer.text)")
-      #expect(try Tool.run("run", "h/finding-1.yaml", in: folder).status == 1)
-      let files = try Tool.files(in: folder)
+      #expect(try Tool.run("run", "h/finding-1.yaml", in: directory).status == 1)
+      let files = try Tool.files(in: directory)
       #expect(files.keys.contains { $0.contains("finding-1/") && $0.hasSuffix("report.html") })
       #expect(
         files.contains {
@@ -37,35 +37,35 @@ struct HuntTests {
   @Test(
     "It accuses no correct program", arguments: ["raft/leader-crash", "gossip/spread", "crdt/partition-and-heal"])
   func correct(name: String) throws {
-    try Tool.within { folder in
-      let answer = try hunt(["\(Tool.root)/scenarios/\(name).yaml"], "--runs", "60", in: folder)
+    try Tool.within { directory in
+      let answer = try hunt(["\(Tool.root)/scenarios/\(name).yaml"], "--runs", "60", in: directory)
       #expect(answer.status == 0 && answer.output.contains("Nothing was found"), "\(answer.text)")
     }
   }
 
   @Test("It reports damaged rows, and rejects a directory that another hunt uses")
   func storedRows() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let arguments = ["hunt", Tool.leaderCrash, "--runs", "2", "--out", "h"]
-      try Tool.run(arguments, in: folder)
-      try Tool.run(["-i", "1s/trial/trail/", "h/trials-1-of-1.jsonl"], in: folder, program: "/bin/sed")
-      #expect(try Tool.run(arguments, in: folder).text.contains("1 damaged row"))
-      let second = try Tool.run(["h/.lock-1-of-1", Tool.path] + arguments, in: folder, program: "/usr/bin/flock")
+      try Tool.run(arguments, in: directory)
+      try Tool.run(["-i", "1s/trial/trail/", "h/trials-1-of-1.jsonl"], in: directory, program: "/bin/sed")
+      #expect(try Tool.run(arguments, in: directory).text.contains("1 damaged row"))
+      let second = try Tool.run(["h/.lock-1-of-1", Tool.path] + arguments, in: directory, program: "/usr/bin/flock")
       #expect(second.status == 74 && second.text.contains("another `hunt`"), "\(second.text)")
     }
   }
 
   @Test("The runs are the same on any number of cores, in parts, and if the hunt goes on later")
   func repeatable() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let path = [Tool.leaderCrash]
-      _ = try hunt(path, "--runs", "12", "--jobs", "1", "--out", "whole", in: folder)
-      for _ in 1...2 { _ = try hunt(path, "--runs", "6", "--jobs", "3", "--out", "later", in: folder) }
-      for part in 1...2 { _ = try hunt(path, "--runs", "6", "--shard", "\(part)/2", "--out", "parts", in: folder) }
-      let whole = try trials("whole", in: folder)
-      #expect(try whole.count == 12 && trials("later", in: folder) == whole && trials("parts", in: folder) == whole)
+      _ = try hunt(path, "--runs", "12", "--jobs", "1", "--out", "whole", in: directory)
+      for _ in 1...2 { _ = try hunt(path, "--runs", "6", "--jobs", "3", "--out", "later", in: directory) }
+      for part in 1...2 { _ = try hunt(path, "--runs", "6", "--shard", "\(part)/2", "--out", "parts", in: directory) }
+      let whole = try trials("whole", in: directory)
+      #expect(try whole.count == 12 && trials("later", in: directory) == whole && trials("parts", in: directory) == whole)
       let reports = try ["whole", "later", "parts"].map {
-        try hunt(path, "--runs", "0", "--out", $0, in: folder).output
+        try hunt(path, "--runs", "0", "--out", $0, in: directory).output
       }
       #expect(Set(reports).count == 1, "\(reports)")
     }
@@ -73,30 +73,30 @@ struct HuntTests {
 
   @Test("After a change, the runs that had failed come first, and then new ones")
   func changed() throws {
-    try Tool.within { folder in
-      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", in: folder)
-      let failed = try trials("h", in: folder).count
-      _ = try hunt(Self.lazy, "--runs", "2", "--set", "description=other", "--out", "h", in: folder)
-      #expect(try Set(trials("h", in: folder).map { Int($0.prefix(while: \.isNumber)) }) == [failed, failed + 1])
+    try Tool.within { directory in
+      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", in: directory)
+      let failed = try trials("h", in: directory).count
+      _ = try hunt(Self.lazy, "--runs", "2", "--set", "description=other", "--out", "h", in: directory)
+      #expect(try Set(trials("h", in: directory).map { Int($0.prefix(while: \.isNumber)) }) == [failed, failed + 1])
     }
   }
 
   @Test("An old failure keeps a hunt from passing until it was repeated, unless its faults are no longer allowed")
   func oldFailure() throws {
-    try Tool.within { folder in
-      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--no-report", in: folder)
-      let early = try hunt(Self.lazy, "--runs", "0", "--set", "description=other", in: folder)
+    try Tool.within { directory in
+      _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--no-report", in: directory)
+      let early = try hunt(Self.lazy, "--runs", "0", "--set", "description=other", in: directory)
       #expect(early.status == 2 && early.output.contains("not been repeated yet"), "\(early.text)")
-      let narrow = try hunt(Self.lazy, "--runs", "5", "--set", "hunt={without: [crash, power]}", in: folder)
+      let narrow = try hunt(Self.lazy, "--runs", "5", "--set", "hunt={without: [crash, power]}", in: directory)
       #expect(narrow.status == 0, "\(narrow.text)")
     }
   }
 
   @Test("A hunt in which no run can be judged names the reason")
   func inconclusive() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       // The only operation of this scenario comes before its faults have ended.
-      let answer = try hunt(["\(Tool.root)/scenarios/regressions/D10-recovers-1.yaml"], "--runs", "5", in: folder)
+      let answer = try hunt(["\(Tool.root)/scenarios/regressions/D10-recovers-1.yaml"], "--runs", "5", in: directory)
       let reason = "like this one: recovers: no operation that needs the group was invoked after the last heal.\n"
       #expect(answer.status == 2 && answer.output.contains(reason), "\(answer.text)")
     }
@@ -120,36 +120,36 @@ struct HuntTests {
 
   @Test("A damaged row is left out")
   func damaged() throws {
-    try Tool.within { folder in
-      _ = try hunt([Tool.leaderCrash], "--runs", "3", "--out", "h", in: folder)
-      let file = "\(folder)/h/trials-1-of-1.jsonl"
+    try Tool.within { directory in
+      _ = try hunt([Tool.leaderCrash], "--runs", "3", "--out", "h", in: directory)
+      let file = "\(directory)/h/trials-1-of-1.jsonl"
       let text = try String(contentsOfFile: file, encoding: .utf8).replacing(
         #""point":0"#, with: #""point":7"#, maxReplacements: 1)
       try text.write(toFile: file, atomically: true, encoding: .utf8)
-      #expect(try hunt([Tool.leaderCrash], "--runs", "5", "--out", "h", in: folder).text.contains("7 passed"))
+      #expect(try hunt([Tool.leaderCrash], "--runs", "5", "--out", "h", in: directory).text.contains("7 passed"))
     }
   }
 
   @Test("A scenario can leave out the faults that its program does not survive")
   func narrowed() throws {
-    try Tool.within { folder in
-      let answer = try hunt(Self.lazy, "--runs", "60", "--set", "hunt={without: [crash, power]}", in: folder)
+    try Tool.within { directory in
+      let answer = try hunt(Self.lazy, "--runs", "60", "--set", "hunt={without: [crash, power]}", in: directory)
       #expect(answer.status == 0, "\(answer.text)")
-      let wrong = try hunt(Self.lazy, "--set", "hunt={without: [powr]}", in: folder)
+      let wrong = try hunt(Self.lazy, "--set", "hunt={without: [powr]}", in: directory)
       #expect(wrong.status == 65 && wrong.errors.contains("did you mean 'power'"), "\(wrong.text)")
     }
   }
 
   @Test("The points of a sweep take turns, and a finding has the settings of its point")
   func points() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let vary = "sweep.vary={cluster.nodes+disks: [[3, {}], [5, {lost: 100%, budget: unlimited}]]}"
-      let early = try hunt([Tool.leaderCrash], "--set", vary, "--runs", "1", "--out", "h", in: folder)
+      let early = try hunt([Tool.leaderCrash], "--set", vary, "--runs", "1", "--out", "h", in: directory)
       #expect(early.status != 0 && early.output.contains("No run with cluster.nodes+disks="), "\(early.text)")
       let answer = try hunt(
-        [Tool.leaderCrash], "--set", vary, "--runs", "600", "--fail-fast", "--out", "h", in: folder)
+        [Tool.leaderCrash], "--set", vary, "--runs", "600", "--fail-fast", "--out", "h", in: directory)
       #expect(answer.status == 1 && answer.errors.contains("The 2 points"), "\(answer.text)")
-      let finding = try String(contentsOfFile: "\(folder)/h/finding-1.yaml", encoding: .utf8)
+      let finding = try String(contentsOfFile: "\(directory)/h/finding-1.yaml", encoding: .utf8)
       #expect(finding.contains("lost: 100%") && !finding.contains("sweep"), "\(finding)")
     }
   }
@@ -168,10 +168,12 @@ struct HuntTests {
 
   @Test("Ctrl-C while a failure is shrunk does not say that nothing was found", .timeLimit(.minutes(2)))
   func interruptedWhileShrinking() throws {
-    try Tool.within { folder in
-      let (process, output, errors) = (Process(), Pipe(), Pipe())
+    try Tool.within { directory in
+      let process = Process()
+      let output = Pipe()
+      let errors = Pipe()
       process.executableURL = URL(fileURLWithPath: Tool.path)
-      process.arguments = ["hunt", "--fail-fast", "--out", folder, "--set", "duration=10m"] + Self.lazy
+      process.arguments = ["hunt", "--fail-fast", "--out", directory, "--set", "duration=10m"] + Self.lazy
       (process.standardOutput, process.standardError) = (output, errors)
       try process.run()
       // The counts are printed when the search is over.
@@ -200,9 +202,9 @@ struct HuntTests {
 
   @Test("Its first run takes the power of all nodes together", arguments: 1...3)
   func pattern(seed: Int) throws {
-    try Tool.within { folder in
-      _ = try hunt(Self.lazy, "--runs", "1", "--seed", "\(seed)", "--no-report", "--out", "h", in: folder)
-      #expect(try trials("h", in: folder).first?.hasPrefix("1 violation") == true)
+    try Tool.within { directory in
+      _ = try hunt(Self.lazy, "--runs", "1", "--seed", "\(seed)", "--no-report", "--out", "h", in: directory)
+      #expect(try trials("h", in: directory).first?.hasPrefix("1 violation") == true)
     }
   }
 }

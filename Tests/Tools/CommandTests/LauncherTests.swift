@@ -6,14 +6,14 @@ struct LauncherTests {
   /// A copy of the launcher in its own repository, with a fake toolchain that counts builds. The program it builds
   /// prints the commit it was built from and the command it was called by.
   private struct Copy {
-    let folder: String
+    let directory: String
 
-    init(in folder: String) throws {
-      self.folder = folder
+    init(in directory: String) throws {
+      self.directory = directory
       for name in ["home/Sources", "bin"] {
-        try FileManager.default.createDirectory(atPath: "\(folder)/\(name)", withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(atPath: "\(directory)/\(name)", withIntermediateDirectories: true)
       }
-      try Tool.install("\(Tool.root)/faultline", as: "\(folder)/home/faultline")
+      try Tool.install("\(Tool.root)/faultline", as: "\(directory)/home/faultline")
       try write("one", to: "home/Sources/a.swift")
       try write("package", to: "home/Package.swift")
       try write(".build/\n", to: "home/.gitignore")
@@ -21,23 +21,23 @@ struct LauncherTests {
         script: """
           #!/bin/sh
           [ "$1" = build ] || { echo "Swift version 6.2"; exit; }
-          echo build >>"\(folder)/builds"
+          echo build >>"\(directory)/builds"
           mkdir -p .build/release
           printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "${FAULTLINE_COMMIT:-unknown}" >.build/release/faultline
           printf '#!/bin/sh\\ncat ../results\\nexit $(cat ../code)\\n' >.build/release/faultlinePackageTests.xctest
           chmod +x .build/release/*
 
-          """, as: "\(folder)/bin/swift")
+          """, as: "\(directory)/bin/swift")
     }
 
     func write(_ text: String, to name: String) throws {
-      try text.write(toFile: "\(folder)/\(name)", atomically: true, encoding: .utf8)
+      try text.write(toFile: "\(directory)/\(name)", atomically: true, encoding: .utf8)
     }
 
     @discardableResult
     func shell(_ command: String) throws -> String {
       let answer = try Tool.run(
-        ["-c", command], in: folder, environment: ["PATH": "\(folder)/bin:/usr/local/bin:/usr/bin:/bin"],
+        ["-c", command], in: directory, environment: ["PATH": "\(directory)/bin:/usr/local/bin:/usr/bin:/bin"],
         program: "/bin/sh")
       #expect(answer.status == 0, "\(command): \(answer.errors)")
       return answer.output.trimmingCharacters(in: .whitespacesAndNewlines)
@@ -52,15 +52,15 @@ struct LauncherTests {
     }
 
     var builds: Int {
-      String(decoding: FileManager.default.contents(atPath: "\(folder)/builds") ?? Data(), as: UTF8.self)
+      String(decoding: FileManager.default.contents(atPath: "\(directory)/builds") ?? Data(), as: UTF8.self)
         .split(separator: "\n").count
     }
   }
 
   @Test("The launcher rebuilds if source contents change, not if only modification times change")
   func rebuilds() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let copy = try Copy(in: folder)
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
       #expect(try copy.shell("home/faultline run x") == "unknown home/faultline run x")
       #expect(copy.builds == 1)
       try copy.shell("touch -d 2040-01-01 home/Sources/a.swift home/Package.swift && home/faultline run x")
@@ -86,8 +86,8 @@ struct LauncherTests {
   @Test("`test` prints the failures and one closing line, and keeps the exit code", arguments: 0..<3)
   func summary(number: Int) throws {
     let (end, code, expected) = Self.endings[number]
-    try Tool.within { (folder: String) throws -> Void in
-      let copy = try Copy(in: folder)
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
       let begin = "◇ Test a() started.\n✔ Test a() passed after 1 seconds.\n➜ Test b() skipped.\n"
       try copy.write(begin + end + "\n", to: "results")
       try copy.write("\(code)", to: "code")
@@ -97,8 +97,8 @@ struct LauncherTests {
 
   @Test("The program knows its commit and whether the sources were modified since")
   func commit() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let copy = try Copy(in: folder)
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
       let first = try copy.commit().prefix(10)
       #expect(try copy.shell("cd home && ./faultline list") == "\(first) ./faultline list")
       try copy.write("two", to: "home/Sources/a.swift")

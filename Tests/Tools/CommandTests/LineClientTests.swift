@@ -7,7 +7,7 @@ struct LineClientTests {
   private static func run(_ answer: String, _ settings: String...) throws -> (
     answer: Tool.Answer, files: [String: String]
   ) {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let source = """
         import json, sys, time
         store = {}
@@ -22,10 +22,10 @@ struct LineClientTests {
         {faultline: 1, name: run, duration: 5s, expect: [safety, linearizable], workload: {type: register, keys: 1, think: 100ms},
         cluster: {nodes: 1, program: server, server: {command: sleep 99, client: {command: \(ServerRun.python) -S /scenario/client.py}}}}
         """
-      try source.write(toFile: "\(folder)/client.py", atomically: true, encoding: .utf8)
-      try scenario.write(toFile: "\(folder)/run.yaml", atomically: true, encoding: .utf8)
-      let answer = try Tool.run(["run", "run.yaml"] + settings.flatMap { ["--set", $0] }, in: folder)
-      let files = try Tool.files(in: folder).map {
+      try source.write(toFile: "\(directory)/client.py", atomically: true, encoding: .utf8)
+      try scenario.write(toFile: "\(directory)/run.yaml", atomically: true, encoding: .utf8)
+      let answer = try Tool.run(["run", "run.yaml"] + settings.flatMap { ["--set", $0] }, in: directory)
+      let files = try Tool.files(in: directory).map {
         (URL(fileURLWithPath: $0.key).lastPathComponent, String(decoding: $0.value, as: UTF8.self))
       }
       return (answer, Dictionary(files) { first, _ in first })

@@ -3,28 +3,28 @@ import Testing
 
 @Suite("Repeating and interrupting real processes", .enabled(if: ServerRun.isPossible))
 struct LongRunTests {
-  private static func write(_ command: String, duration: String = "3s", as name: String = "s", in folder: String)
+  private static func write(_ command: String, duration: String = "3s", as name: String = "s", in directory: String)
     throws
   {
     let scenario = """
       {faultline: 1, name: \(name), duration: \(duration), expect: [safety],
       cluster: {nodes: 1, program: server, server: {command: '\(command)'}}}
       """
-    try scenario.write(toFile: "\(folder)/\(name).yaml", atomically: true, encoding: .utf8)
+    try scenario.write(toFile: "\(directory)/\(name).yaml", atomically: true, encoding: .utf8)
   }
 
   @Test("`--twice` exits with 3 if a server does not repeat, and shows the line that differs")
   func twice() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       // The code is `rdrand eax; ret`.
       let program = """
         import ctypes, mmap
         page = mmap.mmap(-1, 4096, prot=7); page.write(bytes.fromhex("0fc7f0c3"))
         print("chance", ctypes.CFUNCTYPE(ctypes.c_int)(ctypes.addressof(ctypes.c_char.from_buffer(page)))())
         """
-      try program.write(toFile: "\(folder)/chance.py", atomically: true, encoding: .utf8)
-      try Self.write("sleep 1; python3 /scenario/chance.py; exec sleep 99", in: folder)
-      let answer = try Tool.run("run", "s.yaml", "--twice", in: folder)
+      try program.write(toFile: "\(directory)/chance.py", atomically: true, encoding: .utf8)
+      try Self.write("sleep 1; python3 /scenario/chance.py; exec sleep 99", in: directory)
+      let answer = try Tool.run("run", "s.yaml", "--twice", in: directory)
       #expect(answer.status == 3)
       #expect(answer.errors.matches(of: /(first|second) .* n1 writes: chance/).count == 2, "\(answer.errors)")
     }
@@ -32,28 +32,28 @@ struct LongRunTests {
 
   @Test("`replay` names the script that has changed since the run")
   func replay() throws {
-    try Tool.within { folder in
-      try Self.write("sh /scenario/server.sh", in: folder)
-      try "echo one; exec sleep 99".write(toFile: "\(folder)/server.sh", atomically: true, encoding: .utf8)
+    try Tool.within { directory in
+      try Self.write("sh /scenario/server.sh", in: directory)
+      try "echo one; exec sleep 99".write(toFile: "\(directory)/server.sh", atomically: true, encoding: .utf8)
       let run = try #require(
-        try Tool.object(Tool.run("run", "s.yaml", "--format", "json", in: folder).output)["artifacts"] as? String)
-      let summary = try Tool.object(String(contentsOfFile: "\(folder)/\(run)/summary.json", encoding: .utf8))
+        try Tool.object(Tool.run("run", "s.yaml", "--format", "json", in: directory).output)["artifacts"] as? String)
+      let summary = try Tool.object(String(contentsOfFile: "\(directory)/\(run)/summary.json", encoding: .utf8))
       let machine = try #require(summary["machine"] as? [String: Any])
       #expect(Set(machine.keys) == ["kernel", "processor", "executables"])
-      #expect(try Tool.run("replay", run, in: folder).status == 0)
-      try "echo two; exec sleep 99".write(toFile: "\(folder)/server.sh", atomically: true, encoding: .utf8)
-      let answer = try Tool.run("replay", run, in: folder)
+      #expect(try Tool.run("replay", run, in: directory).status == 0)
+      try "echo two; exec sleep 99".write(toFile: "\(directory)/server.sh", atomically: true, encoding: .utf8)
+      let answer = try Tool.run("replay", run, in: directory)
       #expect(answer.status == 65)
-      #expect(answer.errors.contains("cannot be repeated: \(folder)/server.sh has changed\n"), "\(answer.errors)")
+      #expect(answer.errors.contains("cannot be repeated: \(directory)/server.sh has changed\n"), "\(answer.errors)")
     }
   }
 
   @Test("A node cannot have a file outside of its mounts hashed")
   func hashedFiles() throws {
-    try Tool.within { folder in
-      try Self.write("/bin/true /usr/..\(Tool.root)/Package.swift; exec sleep 99", in: folder)
-      #expect(try Tool.run("run", "s.yaml", in: folder).status == 0)
-      let summary = try #require(try Tool.files(in: folder).first { $0.key.hasSuffix("summary.json") }).value
+    try Tool.within { directory in
+      try Self.write("/bin/true /usr/..\(Tool.root)/Package.swift; exec sleep 99", in: directory)
+      #expect(try Tool.run("run", "s.yaml", in: directory).status == 0)
+      let summary = try #require(try Tool.files(in: directory).first { $0.key.hasSuffix("summary.json") }).value
       let machine = try #require(
         try Tool.object(String(decoding: summary, as: UTF8.self))["machine"] as? [String: Any])
       let paths = try #require(machine["executables"] as? [[String: String]]).compactMap { $0["path"] }
@@ -68,18 +68,18 @@ struct LongRunTests {
       ("TERM", "mkfifo p; cat /proc/thread-self/cwd/p"),
     ])
   func interruption(signal: String, rest: String) throws {
-    try Tool.within { folder in
-      try Self.write("sleep 99", as: "a", in: folder)
-      try Self.write("echo started; sleep 1; \(rest)", duration: "100h", as: "b", in: folder)
+    try Tool.within { directory in
+      try Self.write("sleep 99", as: "a", in: directory)
+      try Self.write("echo started; sleep 1; \(rest)", duration: "100h", as: "b", in: directory)
       let script = """
         \(Tool.path) run a.yaml b.yaml --jobs 1 --junit junit.xml --out out & run=$!
         until grep -qs started out/b/1-unfinished/output.log; do kill -0 $run || exit; sleep 0.1; done
         # Twice, as `timeout` does. The shell would report a process that has ended already.
         kill -\(signal) $run; kill -\(signal) $run 2>/dev/null; wait $run
         """
-      let answer = try Tool.run(["-c", script], in: folder, program: "/bin/sh")
+      let answer = try Tool.run(["-c", script], in: directory, program: "/bin/sh")
       #expect(answer.status == 130, "\(answer.text)")
-      let files = try Tool.files(in: folder).mapValues { String(decoding: $0, as: UTF8.self) }
+      let files = try Tool.files(in: directory).mapValues { String(decoding: $0, as: UTF8.self) }
       #expect(files["out/b/1-unfinished/output.log"] == "0.000000000 n1 | started\n")
       #expect(files["junit.xml"]?.contains("<testsuite name=\"a\" tests=\"1\"") == true)
       #expect(files.keys.contains { $0.hasPrefix("out/a/1-") && $0.hasSuffix("summary.json") })

@@ -102,18 +102,18 @@ struct MachineTests {
       {faultline: 1, name: run, duration: 5s, expect: [safety], cluster: {nodes: 2, program: server, server: {command:
       "sleep 1; echo x >file; python3 -Sc 'import ctypes, mmap; ctypes.CDLL(None).syscall(999); mmap.mmap(3, 1)' 3<>file; sleep 9"}}}
       """
-    try Tool.within { folder in
-      try scenario.write(toFile: "\(folder)/run.yaml", atomically: true, encoding: .utf8)
-      let plain = try Tool.run("run", "run.yaml", in: folder)
+    try Tool.within { directory in
+      try scenario.write(toFile: "\(directory)/run.yaml", atomically: true, encoding: .utf8)
+      let plain = try Tool.run("run", "run.yaml", in: directory)
       for name in ["summary.json", "report.html"] {
         let text = String(
-          decoding: try #require(Tool.files(in: folder).first { $0.key.hasSuffix(name) }).value, as: UTF8.self)
+          decoding: try #require(Tool.files(in: directory).first { $0.key.hasSuffix(name) }).value, as: UTF8.self)
         let isListed =
           text.contains("The unknown system call 999 fails with ENOSYS.")
           && text.contains("Writes to a mapped file")
         #expect(isListed, "\(name)")
       }
-      let logged = try Tool.run("run", "run.yaml", "--log", "--log-kind", "call", "--log-node", "n2", in: folder)
+      let logged = try Tool.run("run", "run.yaml", "--log", "--log-kind", "call", "--log-node", "n2", in: directory)
       #expect(logged.output.contains(/1\.000.* n2 \[\d+ sh\] write\(1<\/data\/file>, "x\\n", 2\) = 2/))
       #expect(!logged.output.contains("n1 ["))
       let digests = try [plain, logged].map { try #require($0.output.firstMatch(of: /digest +\w+/)).output }

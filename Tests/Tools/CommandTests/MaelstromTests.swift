@@ -11,16 +11,16 @@ struct MaelstromTests {
   }
 
   private static func run(
-    _ mode: String, _ workload: String, nodes: Int, _ options: [String], verb: String = "run", in folder: String
+    _ mode: String, _ workload: String, nodes: Int, _ options: [String], verb: String = "run", in directory: String
   ) throws -> Tool.Answer {
     try FileManager.default.copyItem(
-      atPath: "\(Tool.root)/Tests/Tools/CommandTests/Programs/node.py", toPath: "\(folder)/node.py")
+      atPath: "\(Tool.root)/Tests/Tools/CommandTests/Programs/node.py", toPath: "\(directory)/node.py")
     let scenario = """
       {faultline: 1, name: s, duration: 5s, expect: [safety], workload: {type: \(workload), clients: 3, rate: 20/s, stop: 3s},
       cluster: {nodes: \(nodes), program: {command: [/usr/bin/python3, node.py, \(mode)]}}}
       """
-    try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
-    return try Tool.run([verb, "s.yaml"] + options, in: folder)
+    try scenario.write(toFile: "\(directory)/s.yaml", atomically: true, encoding: .utf8)
+    return try Tool.run([verb, "s.yaml"] + options, in: directory)
   }
 
   @Test(
@@ -111,9 +111,9 @@ struct MaelstromTests {
 
   @Test("Shrinking ends the run at a wrong answer, although that is found after the run")
   func shrinksTime() throws {
-    try Tool.within { folder in
-      _ = try Self.run("invents-late", "broadcast", nodes: 1, ["--out", "small.yaml"], verb: "shrink", in: folder)
-      #expect(try String(contentsOfFile: "\(folder)/small.yaml", encoding: .utf8).contains(/duration: 3\D?\d/))
+    try Tool.within { directory in
+      _ = try Self.run("invents-late", "broadcast", nodes: 1, ["--out", "small.yaml"], verb: "shrink", in: directory)
+      #expect(try String(contentsOfFile: "\(directory)/small.yaml", encoding: .utf8).contains(/duration: 3\D?\d/))
     }
   }
 
@@ -142,25 +142,25 @@ struct MaelstromTests {
 
   @Test("A run in real time says so with --quiet and in its JUnit file")
   func realTime() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let options = [
         "--set", "cluster.program.time=real", "--set", "workload.timeout=5s", "--quiet", "--junit", "junit.xml",
       ]
-      let answer = try Self.run("plain", "echo", nodes: 1, options, in: folder)
+      let answer = try Self.run("plain", "echo", nodes: 1, options, in: directory)
       #expect(answer.errors.contains("ran in real time"))
-      #expect(try String(contentsOfFile: "\(folder)/junit.xml", encoding: .utf8).contains("ran in real time"))
+      #expect(try String(contentsOfFile: "\(directory)/junit.xml", encoding: .utf8).contains("ran in real time"))
     }
   }
 
   @Test("A run is executed once, also for its page and its event log")
   func once() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let options = [
-        "--set", "cluster.program.environment={STARTS: \(folder)/starts}", "--set",
+        "--set", "cluster.program.environment={STARTS: \(directory)/starts}", "--set",
         "cluster.program.isolated=false", "--log",
       ]
-      #expect(try Self.run("plain", "echo", nodes: 1, options, in: folder).output.contains("n0 ← c1 request"))
-      let files = try Tool.files(in: folder).mapValues { String(decoding: $0, as: UTF8.self) }
+      #expect(try Self.run("plain", "echo", nodes: 1, options, in: directory).output.contains("n0 ← c1 request"))
+      let files = try Tool.files(in: directory).mapValues { String(decoding: $0, as: UTF8.self) }
       #expect(files["starts"] == "start\n")
       let page = try #require(files.first { $0.key.hasSuffix("report.html") })
       #expect(!page.value.contains("could not be repeated"))
@@ -169,12 +169,12 @@ struct MaelstromTests {
 
   @Test("A shrunk scenario has relative paths, and fails in another place too")
   func shrink() throws {
-    try Tool.within { folder in
-      try FileManager.default.createDirectory(atPath: "\(folder)/here", withIntermediateDirectories: true)
+    try Tool.within { directory in
+      try FileManager.default.createDirectory(atPath: "\(directory)/here", withIntermediateDirectories: true)
       let options = ["--out", "small/s.yaml"]
-      #expect(try Self.run("crashes", "echo", nodes: 1, options, verb: "shrink", in: "\(folder)/here").status == 0)
-      try FileManager.default.moveItem(atPath: "\(folder)/here", toPath: "\(folder)/there")
-      #expect(try Tool.run("run", "there/small/s.yaml", in: folder).text.contains("died of SIGSEGV"))
+      #expect(try Self.run("crashes", "echo", nodes: 1, options, verb: "shrink", in: "\(directory)/here").status == 0)
+      try FileManager.default.moveItem(atPath: "\(directory)/here", toPath: "\(directory)/there")
+      #expect(try Tool.run("run", "there/small/s.yaml", in: directory).text.contains("died of SIGSEGV"))
     }
   }
 }

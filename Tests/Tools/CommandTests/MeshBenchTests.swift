@@ -55,15 +55,15 @@ struct MeshBenchTests {
 
   @Test("Shrinking keeps a node without which a listed topology would be invalid")
   func shrinking() throws {
-    try Tool.within { folder in
-      try MeshRun.scenario.write(toFile: "\(folder)/small.yaml", atomically: true, encoding: .utf8)
+    try Tool.within { directory in
+      try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
       let links = "[[n1, n2], [n2, n3], [n3, n4], [n4, n5], [n5, n6], [n6, n1]]"
       let mesh =
         "cluster.mesh={topology: {links: \(links)}, requests: 10/s, healing: {council: [n6], policy: none}}"
       let settings = [mesh, Self.crash, "expect=[{measure: availability, at_least: 99%}]"].flatMap {
         ["--set", $0]
       }
-      #expect(try Tool.run(["shrink", "small.yaml", "--out", "out"] + settings, in: folder).status < 2)
+      #expect(try Tool.run(["shrink", "small.yaml", "--out", "out"] + settings, in: directory).status < 2)
     }
   }
 
@@ -164,27 +164,27 @@ struct MeshBenchTests {
 
   @Test("A run writes at most 10 MB, and its time series can be exported")
   func files() throws {
-    try Tool.within { folder in
+    try Tool.within { directory in
       let answer = try Tool.run(
-        "run", "\(Tool.root)/scenarios/mesh/suite/little-headroom.yaml", "--set", "duration=200s", "--out", folder,
+        "run", "\(Tool.root)/scenarios/mesh/suite/little-headroom.yaml", "--set", "duration=200s", "--out", directory,
         "--format", "json")
       let run = try #require(try Tool.object(answer.output)["artifacts"] as? String)
       #expect(try Tool.files(in: run).values.reduce(0) { $0 + $1.count } <= 10_000_000)
-      #expect(try Tool.run("export", run, "--csv", folder).status == 0)
-      let table = try String(contentsOfFile: "\(folder)/metrics.csv", encoding: .utf8)
+      #expect(try Tool.run("export", run, "--csv", directory).status == 0)
+      let table = try String(contentsOfFile: "\(directory)/metrics.csv", encoding: .utf8)
       #expect(table.hasPrefix("seconds,metric,value,") && table.utf8.count > 100_000)
     }
   }
 
   @Test("A sweep has a column for each setting, and a curve with a band over one of them")
   func sweep() throws {
-    try Tool.within { folder in
-      try MeshRun.scenario.write(toFile: "\(folder)/small.yaml", atomically: true, encoding: .utf8)
+    try Tool.within { directory in
+      try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
       let vary = "sweep.vary={network.loss: [0%, 5%], cluster.mesh.healing.policy: [none, rules]}"
-      try Tool.run("sweep", "small.yaml", "--seeds", "1..2", "--set", vary, "--out", "out", in: folder)
-      try Tool.run("export", "out", "--csv", "out", in: folder)
-      try Tool.run("report", "out", in: folder)
-      let files = try Tool.files(in: "\(folder)/out").mapValues { String(decoding: $0, as: UTF8.self) }
+      try Tool.run("sweep", "small.yaml", "--seeds", "1..2", "--set", vary, "--out", "out", in: directory)
+      try Tool.run("export", "out", "--csv", "out", in: directory)
+      try Tool.run("report", "out", in: directory)
+      let files = try Tool.files(in: "\(directory)/out").mapValues { String(decoding: $0, as: UTF8.self) }
       #expect(
         files["runs.csv"]?.hasPrefix("scenario,settings,cluster.mesh.healing.policy,network.loss,seed,") == true)
       #expect(files["runs.csv"]?.contains(",rules,5%,2,pass,") == true)

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// A run of a small mesh, in a folder with the given files.
+/// A run of a small mesh, in a directory with the given files.
 struct MeshRun {
   let answer: Tool.Answer
   private let summary: [String: Any]
@@ -23,12 +23,12 @@ struct MeshRun {
   /// - Parameter settings: for `--set`. A key that begins with a dot is one of `cluster.mesh`.
   init(_ settings: String..., files: [String: String] = [:], options: [String] = []) throws {
     let words = settings.flatMap { ["--set", $0.hasPrefix(".") ? "cluster.mesh" + $0 : $0] }
-    answer = try Tool.within { folder in
+    answer = try Tool.within { directory in
       for (name, text) in files.merging(["small.yaml": Self.scenario], uniquingKeysWith: { $1 }) {
-        try text.write(toFile: "\(folder)/\(name)", atomically: true, encoding: .utf8)
+        try text.write(toFile: "\(directory)/\(name)", atomically: true, encoding: .utf8)
       }
       return try Tool.run(
-        ["run", "small.yaml", "--format", "json", "--artifacts", "none"] + options + words, in: folder)
+        ["run", "small.yaml", "--format", "json", "--artifacts", "none"] + options + words, in: directory)
     }
     summary = answer.output.isEmpty ? [:] : try Tool.object(answer.output)
   }

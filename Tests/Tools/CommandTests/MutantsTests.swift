@@ -3,7 +3,7 @@ import Testing
 
 /// A small package with one patch, and a fake toolchain whose build result is a script of the test.
 struct ToyPackage {
-  let folder: String
+  let directory: String
 
   static let patch = """
     id: toy
@@ -20,15 +20,15 @@ struct ToyPackage {
     """
 
   /// - Parameter verdicts: branches of a shell `case` over the seed `$a`; each sets `$verdict` or ends the program.
-  init(in folder: String, verdicts: String) throws {
-    self.folder = folder
+  init(in directory: String, verdicts: String) throws {
+    self.directory = directory
     try write("Package.swift", "")
     try write("Sources/Tools/Main/main.swift", "")
     try write("Sources/Protocols/Raft/A.swift", "let four = 2 + 2\n")
     try write("Tests/Mutants/toy.patch", Self.patch)
-    try FileManager.default.createDirectory(atPath: "\(folder)/.build/release", withIntermediateDirectories: true)
-    try Tool.install(Tool.path, as: "\(folder)/.build/release/faultline")
-    try Tool.install(Tool.lab, as: "\(folder)/.build/release/faultline-lab")
+    try FileManager.default.createDirectory(atPath: "\(directory)/.build/release", withIntermediateDirectories: true)
+    try Tool.install(Tool.path, as: "\(directory)/.build/release/faultline")
+    try Tool.install(Tool.lab, as: "\(directory)/.build/release/faultline-lab")
     try write("scenarios/hunt/steady.yaml", try String(contentsOfFile: Tool.leaderCrash, encoding: .utf8))
     try script(
       "bin/swift",
@@ -37,9 +37,9 @@ struct ToyPackage {
         case $1 in --package-path) tree=$2 ;; --scratch-path) scratch=$2 ;; esac
         shift
       done
-      echo built >>'\(folder)/builds'
+      echo built >>'\(directory)/builds'
       grep -q '2 + 3' "$tree/Sources/Protocols/Raft/A.swift" || exit 1
-      mkdir -p "$scratch/release" && cp '\(folder)/mutant' "$scratch/release/faultline"
+      mkdir -p "$scratch/release" && cp '\(directory)/mutant' "$scratch/release/faultline"
       """)
     try script(
       "mutant",
@@ -59,14 +59,14 @@ struct ToyPackage {
   }
 
   private func write(_ path: String, _ text: String) throws {
-    let place = URL(fileURLWithPath: "\(folder)/\(path)")
+    let place = URL(fileURLWithPath: "\(directory)/\(path)")
     try FileManager.default.createDirectory(
       at: place.deletingLastPathComponent(), withIntermediateDirectories: true)
     try Data(text.utf8).write(to: place)
   }
 
   private func script(_ path: String, _ text: String) throws {
-    let place = URL(fileURLWithPath: "\(folder)/\(path)")
+    let place = URL(fileURLWithPath: "\(directory)/\(path)")
     try FileManager.default.createDirectory(
       at: place.deletingLastPathComponent(), withIntermediateDirectories: true)
     try Tool.install(script: "#!/bin/sh\n\(text)\n", as: place.path)
@@ -75,19 +75,19 @@ struct ToyPackage {
   /// Runs its own copy of the program.
   func mutants(_ arguments: String..., path: String? = nil) throws -> Tool.Answer {
     try Tool.run(
-      ["mutants"] + arguments, environment: ["PATH": path ?? "\(folder)/bin:/usr/bin:/bin"],
-      program: "\(folder)/.build/release/faultline-lab")
+      ["mutants"] + arguments, environment: ["PATH": path ?? "\(directory)/bin:/usr/bin:/bin"],
+      program: "\(directory)/.build/release/faultline-lab")
   }
 
-  func text(_ path: String) throws -> String { try String(contentsOfFile: "\(folder)/\(path)", encoding: .utf8) }
+  func text(_ path: String) throws -> String { try String(contentsOfFile: "\(directory)/\(path)", encoding: .utf8) }
 }
 
 @Suite("faultline-lab mutants")
 struct MutantsTests {
   @Test("A mutant is built once, run until ten seeds have found it, and stored in the results")
   func detected() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let toy = try ToyPackage(in: folder, verdicts: "*[05]) verdict=violation ;;")
+    try Tool.within { (directory: String) throws -> Void in
+      let toy = try ToyPackage(in: directory, verdicts: "*[05]) verdict=violation ;;")
       let answer = try toy.mutants("--seeds", "200")
       #expect(answer.status == 0, "\(answer.errors)")
       #expect(answer.output == "1 of 1 defects found: safety 1 of 1\n")
@@ -105,8 +105,8 @@ struct MutantsTests {
 
   @Test("A mutant that no seed finds gets a lower bound, and a later call continues with more seeds")
   func notFound() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let toy = try ToyPackage(in: folder, verdicts: "*[0-9]75) verdict=violation ;;")
+    try Tool.within { (directory: String) throws -> Void in
+      let toy = try ToyPackage(in: directory, verdicts: "*[0-9]75) verdict=violation ;;")
       #expect(try toy.mutants("--seeds", "30").output == "0 of 1 defects found: safety 0 of 1\n")
       #expect(try toy.text("results/mutants.md").contains("**not found** | > 10 |"))
       #expect(try toy.mutants("--seeds", "100").output == "1 of 1 defects found: safety 1 of 1\n")
@@ -116,8 +116,8 @@ struct MutantsTests {
 
   @Test("A crash of a mutant counts as a detection at the seed that caused it")
   func crash() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let toy = try ToyPackage(in: folder, verdicts: "*7) kill -ILL $$ ;;")
+    try Tool.within { (directory: String) throws -> Void in
+      let toy = try ToyPackage(in: directory, verdicts: "*7) kill -ILL $$ ;;")
       #expect(try toy.mutants("--seeds", "30").status == 0)
       #expect(try toy.text("results/mutants.md").contains("| toy | 3 in 30 |"))
       let hunts = try toy.text(".build/mutants/hunts.jsonl")
@@ -127,10 +127,10 @@ struct MutantsTests {
 
   @Test("A mutant that does not build is named, and the exit code is 70")
   func unbuildable() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let toy = try ToyPackage(in: folder, verdicts: "x) ;;")
+    try Tool.within { (directory: String) throws -> Void in
+      let toy = try ToyPackage(in: directory, verdicts: "x) ;;")
       try Data("#!/bin/sh\necho 'A.swift:1:5: error: no'\nexit 1\n".utf8).write(
-        to: URL(fileURLWithPath: "\(folder)/bin/swift"))
+        to: URL(fileURLWithPath: "\(directory)/bin/swift"))
       let answer = try toy.mutants("--quiet")
       #expect(answer.status == 70)
       #expect(
@@ -140,25 +140,25 @@ struct MutantsTests {
 
   @Test("A missing toolchain exits with 69")
   func noToolchain() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let answer = try ToyPackage(in: folder, verdicts: "x) ;;").mutants(path: "/nowhere")
+    try Tool.within { (directory: String) throws -> Void in
+      let answer = try ToyPackage(in: directory, verdicts: "x) ;;").mutants(path: "/nowhere")
       #expect(answer.status == 69 && answer.errors.contains("swift"))
     }
   }
 
-  @Test("A patch that does not apply, a folder without patches or an unknown name exits with 65")
+  @Test("A patch that does not apply, a directory without patches or an unknown name exits with 65")
   func badInput() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let toy = try ToyPackage(in: folder, verdicts: "x) ;;")
-      let none = try toy.mutants("\(folder)/bin")
-      #expect(none.status == 65 && none.errors.contains("\(folder)/bin: found a folder without *.patch"))
+    try Tool.within { (directory: String) throws -> Void in
+      let toy = try ToyPackage(in: directory, verdicts: "x) ;;")
+      let none = try toy.mutants("\(directory)/bin")
+      #expect(none.status == 65 && none.errors.contains("\(directory)/bin: found a directory without *.patch"))
       let unknown = try toy.mutants("--only", "other")
       #expect(unknown.status == 65 && unknown.errors.contains("no other.patch; expected one of toy"))
-      try Data("let four = 4\n".utf8).write(to: URL(fileURLWithPath: "\(folder)/Sources/Protocols/Raft/A.swift"))
+      try Data("let four = 4\n".utf8).write(to: URL(fileURLWithPath: "\(directory)/Sources/Protocols/Raft/A.swift"))
       let misfit = try toy.mutants()
       #expect(misfit.status == 65)
       #expect(misfit.errors.contains("toy.patch: patch failed: Sources/Protocols/Raft/A.swift:1; expected"))
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/.build/mutants"))
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/.build/mutants"))
     }
     #expect(try Tool.run(["mutants", "--seeds", "0"], program: Tool.lab).status == 64)
   }

@@ -9,14 +9,14 @@ struct OtherCommandTests {
       "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "hunt-identity", "identity", "field",
       "field/failing",
     ]
-    let folders = subjects.map { "\(Tool.root)/scenarios/\($0)" }
-    let answer = try Tool.run(["validate"] + folders)
+    let directories = subjects.map { "\(Tool.root)/scenarios/\($0)" }
+    let answer = try Tool.run(["validate"] + directories)
     #expect(answer.status == 0)
     #expect(answer.lines.allSatisfy { $0.hasSuffix(": valid") })
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let shown = try Tool.run("validate", "--show", Tool.leaderCrash).output
-      try Data(shown.utf8).write(to: URL(fileURLWithPath: "\(folder)/again.yaml"))
-      #expect(try Tool.run("validate", "--show", "\(folder)/again.yaml").output == shown)
+      try Data(shown.utf8).write(to: URL(fileURLWithPath: "\(directory)/again.yaml"))
+      #expect(try Tool.run("validate", "--show", "\(directory)/again.yaml").output == shown)
     }
   }
 
@@ -33,7 +33,7 @@ struct OtherCommandTests {
     #expect(answer.status == 0)
     #expect(answer.output.contains("scenarios/raft/leader-crash.yaml"))
     #expect(answer.output.contains("scenarios/gossip/spread.yaml"))
-    try Tool.within { (folder: String) throws -> Void in #expect(try Tool.run("list", in: folder).status == 65) }
+    try Tool.within { (directory: String) throws -> Void in #expect(try Tool.run("list", in: directory).status == 65) }
   }
 
   @Test("Completions are printed for each supported shell", arguments: ["bash", "zsh", "fish"])

@@ -7,9 +7,9 @@ struct PairTests {
 
   @Test("`pair` prints a table of paired differences and replaces the table in a report page")
   func table() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
+    try SweepFixture.within { (directory: String) throws -> Void in
       let pair =
-        ["pair", "\(folder)/quick.yaml", "--seeds", "1..6", "--out", "\(folder)/p", "--measures"]
+        ["pair", "\(directory)/quick.yaml", "--seeds", "1..6", "--out", "\(directory)/p", "--measures"]
         + ["client_latency.p50,availability"] + Self.slow
       let shown = try Tool.run(pair)
       #expect(shown.status == 0, "\(shown.errors)")
@@ -17,7 +17,7 @@ struct PairTests {
       #expect(rows.count == 2 && rows[0].contains("| client latency.p50 | 6 |"))
       // The unchanged scenario is the faster side.
       #expect(rows[0].contains("−"))
-      let page = "\(folder)/page.md"
+      let page = "\(directory)/page.md"
       try Data("Before.\n<!-- begin table -->\nold\n<!-- end table -->\nAfter.\n".utf8).write(
         to: URL(fileURLWithPath: page))
       // Stored results are not run again.
@@ -33,12 +33,12 @@ struct PairTests {
 
   @Test("A report page that cannot be written is rejected before any run starts")
   func unwritable() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
+    try SweepFixture.within { (directory: String) throws -> Void in
       let answer = try Tool.run(
-        ["pair", "\(folder)/quick.yaml", "--seeds", "1..2", "--out", "\(folder)/p", "--report"]
-          + ["\(folder)/none/page.md"] + Self.slow)
-      #expect(answer.status == 74 && answer.errors == "error: \(folder)/none/page.md: cannot write the file\n")
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/p"))
+        ["pair", "\(directory)/quick.yaml", "--seeds", "1..2", "--out", "\(directory)/p", "--report"]
+          + ["\(directory)/none/page.md"] + Self.slow)
+      #expect(answer.status == 74 && answer.errors == "error: \(directory)/none/page.md: cannot write the file\n")
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/p"))
     }
   }
 
@@ -49,12 +49,12 @@ struct PairTests {
       ["--jobs", "0"],
     ])
   func usage(arguments: [String]) throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
+    try SweepFixture.within { (directory: String) throws -> Void in
       let given = arguments[0] == "--without" ? [] : Self.slow
       let answer = try Tool.run(
-        ["pair", "\(folder)/quick.yaml", "--seeds", "1..2", "--out", "\(folder)/p"] + given + arguments)
+        ["pair", "\(directory)/quick.yaml", "--seeds", "1..2", "--out", "\(directory)/p"] + given + arguments)
       #expect(answer.status == 64, "\(answer.errors)")
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/p"))
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/p"))
     }
   }
 }

@@ -76,12 +76,12 @@ struct PolicyTests {
 
   @Test("A busy policy ends when Faultline is killed")
   func orphan() throws {
-    try Tool.within { folder in
-      let lock = "import fcntl; held = open('\(folder)/lock', 'w'); fcntl.flock(held, fcntl.LOCK_EX)"
-      _ = try? run("\(lock); os.kill(os.getppid(), 9); time.sleep(60); open('\(folder)/survived', 'w')")
-      try #require(FileManager.default.fileExists(atPath: "\(folder)/lock"))
-      try Tool.run(["\(folder)/lock", "true"], program: "/usr/bin/flock")
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/survived"))
+    try Tool.within { directory in
+      let lock = "import fcntl; held = open('\(directory)/lock', 'w'); fcntl.flock(held, fcntl.LOCK_EX)"
+      _ = try? run("\(lock); os.kill(os.getppid(), 9); time.sleep(60); open('\(directory)/survived', 'w')")
+      try #require(FileManager.default.fileExists(atPath: "\(directory)/lock"))
+      try Tool.run(["\(directory)/lock", "true"], program: "/usr/bin/flock")
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/survived"))
     }
   }
 
@@ -92,32 +92,32 @@ struct PolicyTests {
     )
   }
 
-  private func score(_ options: [String], _ check: (Tool.Answer, _ folder: String) throws -> Void) throws {
-    try Tool.within { folder in
-      try MeshRun.scenario.write(toFile: "\(folder)/small.yaml", atomically: true, encoding: .utf8)
+  private func score(_ options: [String], _ check: (Tool.Answer, _ directory: String) throws -> Void) throws {
+    try Tool.within { directory in
+      try MeshRun.scenario.write(toFile: "\(directory)/small.yaml", atomically: true, encoding: .utf8)
       let words = ["score", "small.yaml", "--seeds", "1..3", "--out", "out", "--set", MeshRun.noisyNeighbor]
-      try check(try Tool.run(words + options, in: folder), folder)
+      try check(try Tool.run(words + options, in: directory), directory)
     }
   }
 
   @Test("A score places a program between no policy and the oracle, and comes with a page and a table of the runs")
   func scores() throws {
-    try score(["--command", "python3 \(Tool.root)/python/examples/threshold.py"]) { answer, folder in
+    try score(["--command", "python3 \(Tool.root)/python/examples/threshold.py"]) { answer, directory in
       let cells = try #require(answer.lines.last, "\(answer.text)").split(separator: "|").map {
         $0.split(separator: " ")[0]
       }
       #expect(cells.count == 5 && cells[0] == "score" && cells[1] == "0.0" && cells[4] == "100.0")
       #expect((50.0..<100).contains(Double(cells[3]) ?? 0))
-      let files = try Tool.files(in: "\(folder)/out")
+      let files = try Tool.files(in: "\(directory)/out")
       #expect(files["score.html"] != nil && files["runs.csv"]?.count { $0 == UInt8(ascii: "\n") } == 13)
     }
   }
 
   @Test("A program that fails gets no score")
   func noScore() throws {
-    try score(["--command", "false"]) { answer, folder in
+    try score(["--command", "false"]) { answer, directory in
       #expect(answer.status == 1 && answer.output.isEmpty && answer.text.contains("there is no score"))
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/out/score.html"))
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/out/score.html"))
     }
   }
 }

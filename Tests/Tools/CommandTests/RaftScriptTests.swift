@@ -54,8 +54,8 @@ struct RaftScriptTests {
 
   @Test("An invalid line exits with 65 and its position, after printing the states before it")
   func badLine() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let place = "\(folder)/script.txt"
+    try Tool.within { (directory: String) throws -> Void in
+      let place = "\(directory)/script.txt"
       try Data("add nodes 2\n\n  campagne n1\nheal\n".utf8).write(to: URL(fileURLWithPath: place))
       let answer = try Tool.run(["raft-script", place], program: Tool.lab)
       #expect(answer.status == 65)
@@ -63,7 +63,7 @@ struct RaftScriptTests {
       #expect(answer.errors.hasPrefix("\(place):3:3: found 'campagne', expected a command"))
       #expect(answer.errors.contains("did you mean 'campaign'?"))
       #expect(answer.errors.split(separator: "\n").count == 1)
-      #expect(try Tool.run(["raft-script", "\(folder)/none"], program: Tool.lab).status == 65)
+      #expect(try Tool.run(["raft-script", "\(directory)/none"], program: Tool.lab).status == 65)
     }
   }
 
@@ -74,7 +74,8 @@ struct RaftScriptTests {
     let separators = "\r \u{B} \u{C} \u{85} \u{2028} \u{2029}"
     let script = "\u{FEFF}add nodes 1\r\n# \(separators) no command\ncampaign n1\npropose n1 \"\(separators)\""
     let process = Process()
-    let (input, output) = (Pipe(), Pipe())
+    let input = Pipe()
+    let output = Pipe()
     process.executableURL = URL(fileURLWithPath: Tool.lab)
     process.arguments = ["raft-script", file]
     process.standardInput = input
@@ -106,7 +107,9 @@ struct RaftScriptTests {
   @Test("The output of each command can be read before the next command is sent", .timeLimit(.minutes(10)))
   func conversation() throws {
     let process = Process()
-    let (input, output, errors) = (Pipe(), Pipe(), Pipe())
+    let input = Pipe()
+    let output = Pipe()
+    let errors = Pipe()
     process.executableURL = URL(fileURLWithPath: Tool.lab)
     process.arguments = ["raft-script"]
     process.standardInput = input

@@ -6,8 +6,8 @@ import Testing
 @Suite("README")
 struct ReadmeTests {
   private static let text = [
-    "README.md", "docs/first-scenario.md", "docs/workloads.md", "docs/identity.md", "docs/crdt.md",
-    "docs/healing.md",
+    "README.md", "docs/guide/1-first-scenario.md", "docs/reference/workloads.md", "docs/reference/identity.md", "docs/reference/crdt.md",
+    "docs/reference/healing.md",
   ].compactMap {
     try? String(contentsOfFile: "\(Tool.root)/\($0)", encoding: .utf8)
   }.joined()
@@ -49,13 +49,13 @@ struct ReadmeTests {
     #expect(Self.examples.count == 14)
     let (command, lines) = try #require(Self.examples.indices.contains(number) ? Self.examples[number] : nil)
     let yaml = try #require(Self.text.firstMatch(of: /```yaml\n([\s\S]*?)```/)).output.1
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       try FileManager.default.createSymbolicLink(
-        atPath: "\(folder)/scenarios", withDestinationPath: "\(Tool.root)/scenarios")
+        atPath: "\(directory)/scenarios", withDestinationPath: "\(Tool.root)/scenarios")
       let isMisspelt = lines.contains { $0.contains("'isolat'") }
       try yaml.replacing("isolate", with: isMisspelt ? "isolat" : "isolate")
-        .write(toFile: "\(folder)/my-first.yaml", atomically: true, encoding: .utf8)
-      let answer = try Tool.run(command.split(separator: " ").map(String.init), in: folder)
+        .write(toFile: "\(directory)/my-first.yaml", atomically: true, encoding: .utf8)
+      let answer = try Tool.run(command.split(separator: " ").map(String.init), in: directory)
       let text = answer.output.isEmpty ? answer.errors : answer.output
       let found = text.components(separatedBy: "\n").map(Self.masked).filter { !$0.isEmpty }
       let expected = lines.map(Self.masked).filter { !$0.isEmpty }
@@ -63,8 +63,8 @@ struct ReadmeTests {
     }
   }
 
-  @Test("The run folders named in the documentation are the ones the program creates")
-  func folders() throws {
+  @Test("The run directories named in the documentation are the ones the program creates")
+  func directories() throws {
     let pages = try FileManager.default.contentsOfDirectory(atPath: "\(Tool.root)/docs").filter {
       $0.hasSuffix(".md")
     }
@@ -79,13 +79,13 @@ struct ReadmeTests {
     let scenarios = [
       "leader-crash": "raft", "lazy-fsync": "field/failing", "leader-answers-by-itself": "field/failing",
     ]
-    for folder in named {
-      let name = folder.split(separator: "/")[2]
-      let place = try #require(scenarios[String(name)], "\(folder): which scenario makes it?")
+    for directory in named {
+      let name = directory.split(separator: "/")[2]
+      let place = try #require(scenarios[String(name)], "\(directory): which scenario makes it?")
       try Tool.within { (home: String) throws -> Void in
         let file = "\(Tool.root)/scenarios/\(place)/\(name).yaml"
         _ = try Tool.run("run", file, "--no-report", "--quiet", in: home)
-        #expect(FileManager.default.fileExists(atPath: "\(home)/\(folder)"), "\(folder)")
+        #expect(FileManager.default.fileExists(atPath: "\(home)/\(directory)"), "\(directory)")
       }
     }
   }

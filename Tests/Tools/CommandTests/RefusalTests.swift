@@ -5,46 +5,46 @@ import Testing
 struct RefusalTests {
   @Test("Invalid input exits with 65 and one line with file, line and column; no files are written")
   func badInput() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let bad = "\(folder)/bad.yaml"
+    try Tool.within { (directory: String) throws -> Void in
+      let bad = "\(directory)/bad.yaml"
       try Data("faultline: 1\nname: x\nduratoin: 5s\n".utf8).write(to: URL(fileURLWithPath: bad))
-      let answer = try Tool.run("run", bad, "--out", "\(folder)/out")
+      let answer = try Tool.run("run", bad, "--out", "\(directory)/out")
       #expect(answer.status == 65)
       #expect(answer.output.isEmpty)
       #expect(answer.errors.split(separator: "\n").count == 1)
       #expect(answer.errors.contains("\(bad):3:1:"))
       #expect(answer.errors.contains("duration"))
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/out"))
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/out"))
     }
   }
 
   @Test("One invalid file among several prevents every run")
   func allOrNothing() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      try Data("".utf8).write(to: URL(fileURLWithPath: "\(folder)/empty.yaml"))
-      let answer = try Tool.run("run", Tool.leaderCrash, "\(folder)/empty.yaml", "--out", "\(folder)/out")
+    try Tool.within { (directory: String) throws -> Void in
+      try Data("".utf8).write(to: URL(fileURLWithPath: "\(directory)/empty.yaml"))
+      let answer = try Tool.run("run", Tool.leaderCrash, "\(directory)/empty.yaml", "--out", "\(directory)/out")
       #expect(answer.status == 65)
-      #expect(answer.errors.contains("\(folder)/empty.yaml:1:1:"))
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/out"))
+      #expect(answer.errors.contains("\(directory)/empty.yaml:1:1:"))
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/out"))
     }
   }
 
-  @Test("A missing file or a folder without scenarios exits with 65")
+  @Test("A missing file or a directory without scenarios exits with 65")
   func missing() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      #expect(try Tool.run("run", "\(folder)/none.yaml").status == 65)
-      #expect(try Tool.run("run", folder).status == 65)
-      #expect(try Tool.run("validate", folder).status == 65)
+    try Tool.within { (directory: String) throws -> Void in
+      #expect(try Tool.run("run", "\(directory)/none.yaml").status == 65)
+      #expect(try Tool.run("run", directory).status == 65)
+      #expect(try Tool.run("validate", directory).status == 65)
     }
   }
 
-  @Test("An output folder that cannot be written exits with 74")
+  @Test("An output directory that cannot be written exits with 74")
   func unwritable() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      try Data().write(to: URL(fileURLWithPath: "\(folder)/file"))
-      let answer = try Tool.run("run", Tool.leaderCrash, "--out", "\(folder)/file/runs")
+    try Tool.within { (directory: String) throws -> Void in
+      try Data().write(to: URL(fileURLWithPath: "\(directory)/file"))
+      let answer = try Tool.run("run", Tool.leaderCrash, "--out", "\(directory)/file/runs")
       #expect(answer.status == 74)
-      #expect(answer.errors.contains("\(folder)/file/runs"))
+      #expect(answer.errors.contains("\(directory)/file/runs"))
     }
   }
 

@@ -3,19 +3,19 @@ import Testing
 
 @Suite("faultline replay, inspect and the event log")
 struct ReplayTests {
-  /// Stores a run within `folder` and returns the run's folder.
-  private func stored(in folder: String, _ options: String...) throws -> String {
-    #expect(try Tool.run(["run", Tool.leaderCrash, "--out", folder, "--quiet"] + options).status == 0)
-    let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(folder)/leader-crash").first)
-    return "\(folder)/leader-crash/\(name)"
+  /// Stores a run within `directory` and returns the run's directory.
+  private func stored(in directory: String, _ options: String...) throws -> String {
+    #expect(try Tool.run(["run", Tool.leaderCrash, "--out", directory, "--quiet"] + options).status == 0)
+    let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/leader-crash").first)
+    return "\(directory)/leader-crash/\(name)"
   }
 
-  @Test("`replay` repeats a run from its folder, compressed or not", arguments: [[], ["--gzip"]])
+  @Test("`replay` repeats a run from its directory, compressed or not", arguments: [[], ["--gzip"]])
   func replay(options: [String]) throws {
-    try Tool.within { (folder: String) throws -> Void in
-      #expect(try Tool.run(["run", Tool.leaderCrash, "--out", folder, "--quiet"] + options).status == 0)
-      let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(folder)/leader-crash").first)
-      let answer = try Tool.run("replay", "\(folder)/leader-crash/\(name)", "--format", "json")
+    try Tool.within { (directory: String) throws -> Void in
+      #expect(try Tool.run(["run", Tool.leaderCrash, "--out", directory, "--quiet"] + options).status == 0)
+      let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/leader-crash").first)
+      let answer = try Tool.run("replay", "\(directory)/leader-crash/\(name)", "--format", "json")
       #expect(answer.status == 0)
       #expect((try Tool.object(answer.output)["digest"] as? String)?.prefix(8) == name.suffix(8))
     }
@@ -23,8 +23,8 @@ struct ReplayTests {
 
   @Test("A replay that diverges from its tape exits with 3 and names the range of events")
   func drift() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let run = try stored(in: folder)
+    try Tool.within { (directory: String) throws -> Void in
+      let run = try stored(in: directory)
       var lines = try String(contentsOfFile: "\(run)/tape.jsonl", encoding: .utf8).components(separatedBy: "\n")
       lines[2] = lines[2].replacingOccurrences(
         of: "\"digest\":\".", with: "\"digest\":\"", options: .regularExpression
@@ -40,42 +40,42 @@ struct ReplayTests {
 
   @Test("`replay --choose` produces a different run, which can be replayed itself")
   func choice() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let run = try stored(in: folder)
+    try Tool.within { (directory: String) throws -> Void in
+      let run = try stored(in: directory)
       let other = try Tool.run(
         "replay", run, "--choose", "{message: AppendEntries, from: n3, to: n2, number: 9, latency: 70ms}", "--out",
-        "\(folder)/other", "--format", "json")
+        "\(directory)/other", "--format", "json")
       #expect(other.status == 0)
       #expect(other.errors.contains("all other random choices are the same"))
       let name = try #require(
-        try FileManager.default.contentsOfDirectory(atPath: "\(folder)/other/leader-crash").first)
+        try FileManager.default.contentsOfDirectory(atPath: "\(directory)/other/leader-crash").first)
       #expect(!run.hasSuffix(name))
-      #expect(try Tool.run("replay", "\(folder)/other/leader-crash/\(name)", "--quiet").status == 0)
+      #expect(try Tool.run("replay", "\(directory)/other/leader-crash/\(name)", "--quiet").status == 0)
     }
   }
 
-  @Test("`replay` rejects a path that is not a run's folder and names it")
+  @Test("`replay` rejects a path that is not a run's directory and names it")
   func refused() throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       for (path, reason) in [
-        ("\(folder)/none", "there is no such folder"), (folder, "found no tape.jsonl"),
+        ("\(directory)/none", "there is no such directory"), (directory, "found no tape.jsonl"),
         (Tool.leaderCrash, "found a file"),
       ] {
         let answer = try Tool.run("replay", path)
         #expect(answer.status == 65)
         #expect(answer.errors.contains("error: \(path)") && answer.errors.contains(reason))
       }
-      let run = try stored(in: folder)
+      let run = try stored(in: directory)
       let answer = try Tool.run("replay", run, "--choose", "{message: Vote}")
       #expect(answer.status == 65)
       #expect(answer.errors.contains("--set:1:"))
     }
   }
 
-  @Test("A run's folder is rejected if its scenario was edited")
+  @Test("A run's directory is rejected if its scenario was edited")
   func edited() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let run = try stored(in: folder)
+    try Tool.within { (directory: String) throws -> Void in
+      let run = try stored(in: directory)
       let plain = try String(contentsOfFile: "\(run)/scenario.yaml", encoding: .utf8)
       try plain.replacing("rate: 200/s", with: "rate: 201/s").write(
         toFile: "\(run)/scenario.yaml", atomically: true, encoding: .utf8)
@@ -106,16 +106,16 @@ struct ReplayTests {
     "Ctrl-C stops a long simulation with exit code 130", .timeLimit(.minutes(2)),
     arguments: ["run", "inspect --at 2000d", "branch", "shrink", "coverage --seeds 1..2"])
   func interrupted(command: String) throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let scenario = """
         {faultline: 1, name: years, duration: 3000d, cluster: {nodes: 3}, expect: [{measure: elections, at_most: 5}]}
         """
-      try Data(scenario.utf8).write(to: URL(fileURLWithPath: "\(folder)/years.yaml"))
+      try Data(scenario.utf8).write(to: URL(fileURLWithPath: "\(directory)/years.yaml"))
       let words = command.split(separator: " ").map(String.init)
       let process = Process()
       process.executableURL = URL(fileURLWithPath: Tool.path)
-      process.arguments = [words[0], "\(folder)/years.yaml"] + words.dropFirst()
-      process.currentDirectoryURL = URL(fileURLWithPath: folder)
+      process.arguments = [words[0], "\(directory)/years.yaml"] + words.dropFirst()
+      process.currentDirectoryURL = URL(fileURLWithPath: directory)
       process.standardError = FileHandle.nullDevice
       process.standardOutput = FileHandle.nullDevice
       try process.run()
@@ -165,17 +165,17 @@ struct ReplayTests {
     ])
   func full(command: String) throws {
     try #require(FileManager.default.fileExists(atPath: "/dev/full"))
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let words = command.replacingOccurrences(of: "SCENARIO", with: "'\(Tool.leaderCrash)'")
-        .replacingOccurrences(of: "HISTORY", with: "'\(folder)/h.jsonl'")
-      try Data(CheckTests.sequence.utf8).write(to: URL(fileURLWithPath: "\(folder)/h.jsonl"))
+        .replacingOccurrences(of: "HISTORY", with: "'\(directory)/h.jsonl'")
+      try Data(CheckTests.sequence.utf8).write(to: URL(fileURLWithPath: "\(directory)/h.jsonl"))
       let process = Process()
       process.executableURL = URL(fileURLWithPath: "/bin/sh")
-      process.arguments = ["-c", "'\(Tool.path)' \(words) > /dev/full 2> '\(folder)/errors'"]
+      process.arguments = ["-c", "'\(Tool.path)' \(words) > /dev/full 2> '\(directory)/errors'"]
       try process.run()
       process.waitUntilExit()
       #expect(process.terminationStatus == 74)
-      let errors = try String(contentsOfFile: "\(folder)/errors", encoding: .utf8)
+      let errors = try String(contentsOfFile: "\(directory)/errors", encoding: .utf8)
       #expect(errors == "error: standard output: cannot write\n")
     }
   }

@@ -4,12 +4,12 @@ import Testing
 
 @Suite("faultline report")
 struct ReportTests {
-  /// Calls `body` with the folder of a new run.
+  /// Calls `body` with the directory of a new run.
   private static func withRun(_ arguments: String..., body: (_ run: String) throws -> Void) throws {
-    try Tool.within { (folder: String) throws -> Void in
-      try Tool.run(["run", Tool.leaderCrash, "--out", folder, "--quiet"] + arguments)
-      let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(folder)/leader-crash").first)
-      try body("\(folder)/leader-crash/\(name)")
+    try Tool.within { (directory: String) throws -> Void in
+      try Tool.run(["run", Tool.leaderCrash, "--out", directory, "--quiet"] + arguments)
+      let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/leader-crash").first)
+      try body("\(directory)/leader-crash/\(name)")
     }
   }
 
@@ -92,7 +92,7 @@ struct ReportTests {
     }
   }
 
-  @Test("A folder with files of two different runs is rejected")
+  @Test("A directory with files of two different runs is rejected")
   func mixed() throws {
     try Self.withRun { run in
       try Self.withRun("--set", "seed=8") { other throws -> Void in
@@ -112,9 +112,9 @@ struct ReportTests {
         $F report "$RUN" --out link; test $? = 74 && test -L link && grep -qx old page || exit 1
         cat pipe > read & $F report "$RUN" --out pipe && test -p pipe && wait && cmp read "$RUN/report.html"
         """
-      try Tool.within { (folder: String) throws -> Void in
+      try Tool.within { (directory: String) throws -> Void in
         let answer = try Tool.run(
-          ["-c", script], in: folder, environment: ["F": Tool.path, "RUN": run], program: "/bin/bash")
+          ["-c", script], in: directory, environment: ["F": Tool.path, "RUN": run], program: "/bin/bash")
         #expect(answer.status == 0, "\(answer)")
       }
     }
@@ -162,7 +162,7 @@ struct ReportTests {
     }
   }
 
-  @Test("A folder without a valid summary exits with 65 and one error")
+  @Test("A directory without a valid summary exits with 65 and one error")
   func nothing() throws {
     try Self.withRun { run in
       for content in [nil, "{}", "[1", "{\"verdict\":\"fine\"}"] {
@@ -218,13 +218,13 @@ struct ReportTests {
 
   @Test("The page shows when a node declares a lossy link dead and when alive again")
   func links() throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let settings = ["duration=2m", "faults.0.for=100s", "expect=[{measure: messages_sent, at_most: 0}]"]
       try Tool.run(
-        ["run", "\(Tool.root)/scenarios/regressions/F05-thrash-1.yaml", "--out", folder, "--quiet"]
+        ["run", "\(Tool.root)/scenarios/regressions/F05-thrash-1.yaml", "--out", directory, "--quiet"]
           + settings.flatMap { ["--set", $0] })
-      let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(folder)/f05-thrash-1").first)
-      let page = try Self.page("\(folder)/f05-thrash-1/\(name)")
+      let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/f05-thrash-1").first)
+      let page = try Self.page("\(directory)/f05-thrash-1/\(name)")
       let turn =
         /n[34] takes its link to n[34] for dead with \d+ of the last 64 hellos lost, at [\d.]+.s for alive again with \d+/
       #expect(page.contains(turn))
@@ -233,25 +233,25 @@ struct ReportTests {
 
   @Test("Sweeps, comparisons and branches have pages, too")
   func others() throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       for (name, latency) in [("slow", "30ms"), ("fast", "1ms")] {
         let setting = "network.latency={constant: \(latency)}"
         try Tool.run(
-          "sweep", Tool.leaderCrash, "--seeds", "1..8", "--out", "\(folder)/\(name)", "--set", setting, "--quiet")
+          "sweep", Tool.leaderCrash, "--seeds", "1..8", "--out", "\(directory)/\(name)", "--set", setting, "--quiet")
       }
-      #expect(try Tool.run("report", "\(folder)/slow").errors == "\(folder)/slow/report.html\n")
-      let sweep = try String(contentsOfFile: "\(folder)/slow/report.html", encoding: .utf8)
+      #expect(try Tool.run("report", "\(directory)/slow").errors == "\(directory)/slow/report.html\n")
+      let sweep = try String(contentsOfFile: "\(directory)/slow/report.html", encoding: .utf8)
       #expect(sweep.contains("leader-crash") && sweep.contains("client latency.p99"))
-      #expect(try Tool.run("report", "\(folder)/slow", "--text").status == 64)
+      #expect(try Tool.run("report", "\(directory)/slow", "--text").status == 64)
 
-      let page = "\(folder)/page.html"
-      try Tool.run("compare", "\(folder)/slow", "\(folder)/fast", "--report", page, "--quiet")
+      let page = "\(directory)/page.html"
+      try Tool.run("compare", "\(directory)/slow", "\(directory)/fast", "--report", page, "--quiet")
       #expect(try String(contentsOfFile: page, encoding: .utf8).contains("Paired differences"))
       let arguments = ["branch", Tool.leaderCrash, "--at", "5s", "--at", "15s", "--seeds", "1..3", "--report"]
       #expect(try Tool.run(arguments + [page]).status == 0)
       #expect(
         try String(contentsOfFile: page, encoding: .utf8).contains("Up to 15\u{A0}s at most 1 of 10 futures fail"))
-      #expect(try Tool.run(arguments + ["\(folder)/none/page.html"]).status == 74)
+      #expect(try Tool.run(arguments + ["\(directory)/none/page.html"]).status == 74)
     }
   }
 }

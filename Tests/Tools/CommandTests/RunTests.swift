@@ -5,10 +5,10 @@ import Testing
 struct RunTests {
   @Test("A run that passes writes eight files and exits with 0")
   func artifacts() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let answer = try Tool.run("run", Tool.leaderCrash, "--out", folder)
+    try Tool.within { (directory: String) throws -> Void in
+      let answer = try Tool.run("run", Tool.leaderCrash, "--out", directory)
       #expect(answer.status == 0)
-      let files = try Tool.files(in: folder)
+      let files = try Tool.files(in: directory)
       #expect(
         Set(files.keys.map { ($0 as NSString).lastPathComponent }) == [
           "summary.json", "history.jsonl", "trace.otlp.jsonl.gz", "metrics.om", "metrics.otlp.jsonl", "ledger.json",
@@ -27,15 +27,16 @@ struct RunTests {
 
   @Test("`--gzip` writes the same files, compressed")
   func gzip() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      try Tool.run("run", Tool.leaderCrash, "--out", "\(folder)/plain", "--no-gzip")
-      try Tool.run("run", Tool.leaderCrash, "--out", "\(folder)/small", "--gzip")
-      let (plain, small) = (try Tool.files(in: "\(folder)/plain"), try Tool.files(in: "\(folder)/small"))
+    try Tool.within { (directory: String) throws -> Void in
+      try Tool.run("run", Tool.leaderCrash, "--out", "\(directory)/plain", "--no-gzip")
+      try Tool.run("run", Tool.leaderCrash, "--out", "\(directory)/small", "--gzip")
+      let plain = try Tool.files(in: "\(directory)/plain")
+      let small = try Tool.files(in: "\(directory)/small")
       #expect(Set(small.keys) == Set(plain.keys.map { $0.hasSuffix(".html") ? $0 : $0 + ".gz" }))
       for (path, bytes) in plain where !path.hasSuffix("summary.json") && !path.hasSuffix(".html") {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = ["gzip", "-dc", "\(folder)/small/\(path).gz"]
+        process.arguments = ["gzip", "-dc", "\(directory)/small/\(path).gz"]
         let pipe = Pipe()
         process.standardOutput = pipe
         try process.run()
@@ -54,10 +55,10 @@ struct RunTests {
       let extra = [
         ["--no-trace"], ["--no-metrics"], ["--artifacts", "none"], ["--no-trace", "--no-metrics"], [],
       ][number % 5]
-      try Tool.within { (folder: String) throws -> Void in
+      try Tool.within { (directory: String) throws -> Void in
         let process = Process()
         process.executableURL = URL(fileURLWithPath: Tool.path)
-        process.arguments = ["run", Tool.leaderCrash, "--format", "json", "--quiet", "--out", folder] + extra
+        process.arguments = ["run", Tool.leaderCrash, "--format", "json", "--quiet", "--out", directory] + extra
         process.environment = ProcessInfo.processInfo.environment.merging(["SEED": "\(number)"]) { $1 }
         let pipe = Pipe()
         process.standardOutput = pipe
@@ -72,27 +73,28 @@ struct RunTests {
 
   @Test("Repeating a run writes identical files, except for wall time")
   func repeatable() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      try Tool.run("run", Tool.leaderCrash, "--out", "\(folder)/a")
-      try Tool.run("run", Tool.leaderCrash, "--out", "\(folder)/b")
+    try Tool.within { (directory: String) throws -> Void in
+      try Tool.run("run", Tool.leaderCrash, "--out", "\(directory)/a")
+      try Tool.run("run", Tool.leaderCrash, "--out", "\(directory)/b")
       func files(_ name: String) throws -> [String: Data] {
-        try Tool.files(in: "\(folder)/\(name)").mapValues { data in
+        try Tool.files(in: "\(directory)/\(name)").mapValues { data in
           let lines = String(decoding: data, as: UTF8.self).split(separator: "\n")
           return Data(lines.filter { !$0.contains("\"wall_ns\"") }.joined(separator: "\n").utf8)
         }
       }
-      let (first, second) = (try files("a"), try files("b"))
+      let first = try files("a")
+      let second = try files("b")
       #expect(first == second)
     }
   }
 
   @Test("Running the stored scenario of a run gives the same digest")
   func replayable() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let first = try Tool.run("run", Tool.leaderCrash, "--out", folder, "--format", "json", "--quiet")
-      let place = try #require(try Tool.files(in: folder).keys.first { $0.hasSuffix("scenario.yaml") })
+    try Tool.within { (directory: String) throws -> Void in
+      let first = try Tool.run("run", Tool.leaderCrash, "--out", directory, "--format", "json", "--quiet")
+      let place = try #require(try Tool.files(in: directory).keys.first { $0.hasSuffix("scenario.yaml") })
       let second = try Tool.run(
-        "run", "\(folder)/\(place)", "--format", "json", "--quiet", "--artifacts", "none")
+        "run", "\(directory)/\(place)", "--format", "json", "--quiet", "--artifacts", "none")
       #expect(try Tool.object(first.output)["digest"] as? String == Tool.object(second.output)["digest"] as? String)
     }
   }
@@ -146,26 +148,26 @@ struct RunTests {
 
   @Test("`--artifacts failures` writes files only for runs that do not pass")
   func failuresOnly() throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let answer = try Tool.run(
-        "run", Tool.leaderCrash, "--seeds", "1..12", "--artifacts", "failures", "--out", folder, "--set",
+        "run", Tool.leaderCrash, "--seeds", "1..12", "--artifacts", "failures", "--out", directory, "--set",
         "expect.4.at_most=230ms", "--format", "json")
       let failed = try answer.lines.map(Tool.object).filter { $0["verdict"] as? String != "pass" }
       #expect(!failed.isEmpty && failed.count < 12)
       #expect(answer.status == 1)
-      #expect(try Tool.files(in: folder).keys.count { $0.hasSuffix("summary.json") } == failed.count)
+      #expect(try Tool.files(in: directory).keys.count { $0.hasSuffix("summary.json") } == failed.count)
     }
   }
 
   @Test("A cluster of 10,000 servers starts within 30 seconds of CPU time")
   func manyServers() throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let scenario = """
         {faultline: 1, name: many, duration: 100ms, cluster: {nodes: 10000}, workload: {rate: 10/s, mix: {put: 100%}}, expect: [safety]}
         """
-      try Data(scenario.utf8).write(to: URL(fileURLWithPath: "\(folder)/many.yaml"))
+      try Data(scenario.utf8).write(to: URL(fileURLWithPath: "\(directory)/many.yaml"))
       let answer = try Tool.run(
-        ["-c", "ulimit -t 30; exec \"$F\" run many.yaml --artifacts none --quiet"], in: folder,
+        ["-c", "ulimit -t 30; exec \"$F\" run many.yaml --artifacts none --quiet"], in: directory,
         environment: ["F": Tool.path], program: "/bin/sh")
       // Inconclusive: no leader is elected within 100 ms.
       #expect(answer.status == 2, "\(answer)")

@@ -118,7 +118,7 @@ struct SecurityTests {
       #expect(
         answer.status == 1 && answer.text.contains("got ***") && !answer.text.contains(secret), "\(answer.text)")
     }
-    let files = try Tool.files(in: "\(project.folder)/results")
+    let files = try Tool.files(in: "\(project.directory)/results")
     for (path, data) in files { #expect(data.range(of: Data(secret.utf8)) == nil, "\(path)") }
     let run =
       "results/"
@@ -134,6 +134,6 @@ struct SecurityTests {
     let setting = "description=a'\u{301};touch marker;'\u{301}"
     let answer = try project.faultline(["run", "compose.yaml", "--format", "json", "--set", setting])
     try project.shell(try #require(Tool.object(answer.output)["replay"] as? String))
-    #expect(!FileManager.default.fileExists(atPath: "\(project.folder)/marker"))
+    #expect(!FileManager.default.fileExists(atPath: "\(project.directory)/marker"))
   }
 }

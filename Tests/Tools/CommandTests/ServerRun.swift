@@ -13,7 +13,7 @@ struct ServerRun {
 
   /// - Parameter program: what each node runs. `name` is the node's name. The node sleeps afterwards.
   init(_ program: String, nodes: Int = 1, _ settings: String...) throws {
-    (answer, log) = try Tool.within { folder in
+    (answer, log) = try Tool.within { directory in
       let source = """
         import errno, os, sys
         from socket import *
@@ -29,11 +29,11 @@ struct ServerRun {
         {faultline: 1, name: run, duration: 20s, expect: [safety],
         cluster: {nodes: \(nodes), program: server, server: {command: \(Self.python) -Su /scenario/node.py}}}
         """
-      try source.write(toFile: "\(folder)/node.py", atomically: true, encoding: .utf8)
-      try scenario.write(toFile: "\(folder)/run.yaml", atomically: true, encoding: .utf8)
+      try source.write(toFile: "\(directory)/node.py", atomically: true, encoding: .utf8)
+      try scenario.write(toFile: "\(directory)/run.yaml", atomically: true, encoding: .utf8)
       let answer = try Tool.run(
-        ["run", "run.yaml", "--no-report"] + settings.flatMap { ["--set", $0] }, in: folder)
-      let log = try Tool.files(in: folder).first { $0.key.hasSuffix("output.log") }?.value ?? Data()
+        ["run", "run.yaml", "--no-report"] + settings.flatMap { ["--set", $0] }, in: directory)
+      let log = try Tool.files(in: directory).first { $0.key.hasSuffix("output.log") }?.value ?? Data()
       let lines = String(decoding: log, as: UTF8.self).split(separator: "\n")
       return (answer, lines.map { String($0.replacing(/^(\d+\.\d{3})\d+ (\w+) ./) { "\($0.1) \($0.2)" }) })
     }

@@ -182,7 +182,7 @@ struct ServerTests {
 
   // MARK: Processes
 
-  @Test("A mounted folder is listed in the order of its names")
+  @Test("A mounted directory is listed in the order of its names")
   func listing() throws {
     let run = try ServerRun("names = os.listdir('/usr/bin'); print(len(names) > 100, names == sorted(names))")
     #expect(run.lines == ["True True"])
@@ -214,7 +214,7 @@ struct ServerTests {
     "A scenario that cannot run is refused with one sentence",
     arguments: [
       ("cluster.server.command=no-such-server -v", 69, "there is no program 'no-such-server'"),
-      ("cluster.server.command=./server", 69, "the folder of the scenario as /scenario"),
+      ("cluster.server.command=./server", 69, "the directory of the scenario as /scenario"),
       ("cluster.server.command=sleep ${n2.ip}", 65, "found the placeholder ${n2.ip}"),
       ("cluster.server.highlight=(", 65, "expected a regular expression"),
       ("cluster.server.files={../a: b}", 65, "expected the name of a file"),
@@ -269,20 +269,20 @@ struct ServerTests {
     "The first scenario of the documentation passes, and its failure without syncs can be shrunk, replayed and read",
     .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/redis-server")))
   func documentation() throws {
-    let page = try String(contentsOfFile: "\(Tool.root)/docs/servers.md", encoding: .utf8)
+    let page = try String(contentsOfFile: "\(Tool.root)/docs/how-to/servers.md", encoding: .utf8)
     let yaml = try #require(page.firstMatch(of: /```yaml\n([\s\S]*?)```/)).output.1
-    try Tool.within { folder in
-      try yaml.write(toFile: "\(folder)/right.yaml", atomically: true, encoding: .utf8)
+    try Tool.within { directory in
+      try yaml.write(toFile: "\(directory)/right.yaml", atomically: true, encoding: .utf8)
       try yaml.replacing("fsync always", with: "fsync no").write(
-        toFile: "\(folder)/wrong.yaml", atomically: true, encoding: .utf8)
-      #expect(try Tool.run("run", "right.yaml", "--artifacts", "none", in: folder).status == 0)
-      try Tool.run("shrink", "wrong.yaml", "--out", "small.yaml", in: folder)
-      let small = try Tool.run("run", "small.yaml", in: folder).output
+        toFile: "\(directory)/wrong.yaml", atomically: true, encoding: .utf8)
+      #expect(try Tool.run("run", "right.yaml", "--artifacts", "none", in: directory).status == 0)
+      try Tool.run("shrink", "wrong.yaml", "--out", "small.yaml", in: directory)
+      let small = try Tool.run("run", "small.yaml", in: directory).output
       // One write is left, and the others belong to the verification.
       #expect(small.contains("missed linearizable") && small.contains(" 4 invoked"), "\(small)")
       let run = String(try #require(small.firstMatch(of: /results\/runs\/\S+/)).output)
-      #expect(try Tool.run("replay", run, in: folder).status == 1)
-      let report = try String(contentsOfFile: "\(folder)/\(run)/report.html", encoding: .utf8)
+      #expect(try Tool.run("replay", run, in: directory).status == 1)
+      let report = try String(contentsOfFile: "\(directory)/\(run)/report.html", encoding: .utf8)
       let isTold = report.contains("Ready to accept connections") && report.contains("answered by n1")
       #expect(isTold)
     }
@@ -301,9 +301,9 @@ struct ExtensionTests {
       ("{name: a, extends: b.yaml}", "a.yaml:1:20: extends: b.yaml"),
     ])
   func extends(scenario: String, result: String) throws {
-    try Tool.within { folder in
-      try scenario.write(toFile: "\(folder)/a.yaml", atomically: true, encoding: .utf8)
-      let answer = try Tool.run("validate", "--show", "a.yaml", in: folder)
+    try Tool.within { directory in
+      try scenario.write(toFile: "\(directory)/a.yaml", atomically: true, encoding: .utf8)
+      let answer = try Tool.run("validate", "--show", "a.yaml", in: directory)
       #expect((answer.output + answer.errors).contains(result))
     }
   }

@@ -28,10 +28,10 @@ struct ServiceVerdictTests {
       faults: [{at: 4s, for: 1s, crash: n1}]
       expect: [safety, linearizable, recovers: {within: 2s}]
       """
-    return try Tool.within { folder in
-      try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
+    return try Tool.within { directory in
+      try scenario.write(toFile: "\(directory)/s.yaml", atomically: true, encoding: .utf8)
       return try Tool.run(
-        ["run", "s.yaml", "--artifacts", "none"] + settings.flatMap { ["--set", $0] }, in: folder)
+        ["run", "s.yaml", "--artifacts", "none"] + settings.flatMap { ["--set", $0] }, in: directory)
     }
   }
 
@@ -145,10 +145,10 @@ struct ServiceVerdictTests {
         command: "seq -f 'changed %g' 40; exec redis-server --protected-mode no", client: {
         get: {command: 'redis-cli -e -h n1 get ${key}'}, put: {command: 'redis-cli -e -h n1 set ${key} ${value}'}}}}}
       """
-    try Tool.within { folder in
-      try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
-      #expect(try Tool.run("run", "s.yaml", in: folder).status == 1)
-      let page = try #require(try Tool.files(in: folder).first { $0.key.hasSuffix("report.html") })
+    try Tool.within { directory in
+      try scenario.write(toFile: "\(directory)/s.yaml", atomically: true, encoding: .utf8)
+      #expect(try Tool.run("run", "s.yaml", in: directory).status == 1)
+      let page = try #require(try Tool.files(in: directory).first { $0.key.hasSuffix("report.html") })
       let story = try #require(
         String(decoding: page.value, as: UTF8.self).firstMatch(of: /(?s)How it came to this.*?<\/ol>/)
       ).output

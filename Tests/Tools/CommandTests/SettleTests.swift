@@ -49,7 +49,7 @@ struct SettleTests {
 
   @Test("The example of the documentation fails as it says")
   func example() throws {
-    let page = try String(contentsOfFile: "\(Tool.root)/docs/verdicts.md", encoding: .utf8)
+    let page = try String(contentsOfFile: "\(Tool.root)/docs/reference/verdicts.md", encoding: .utf8)
     let scenario = try #require(page.firstMatch(of: /(?s)```yaml\n(.*?)```/)).1
     let place = try Workspace("", files: ["stuck.yaml": String(scenario)])
     expect(try place.faultline("run", "stuck.yaml", "--artifacts", "none"), exits: 1, saying: "service-recovers")

@@ -6,93 +6,93 @@ import Testing
 struct SeveralScenariosTests {
   private static let missed = "{measure: elections, at_most: 1}"
 
-  /// A folder with two scenarios that pass and one that fails, one of them as `.yml`.
+  /// A directory with two scenarios that pass and one that fails, one of them as `.yml`.
   private static func within(_ body: (String) throws -> Void) throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let text = SweepFixture.text.replacing(/\nsweep: .*/, with: "")
       for (name, text) in [
         ("a.yaml", text),
         ("b.yml", text.replacing("quick", with: "strict").replacing("linearizable", with: missed)),
         ("c.yaml", text.replacing("quick", with: "other")),
-      ] { try text.write(toFile: "\(folder)/\(name)", atomically: true, encoding: .utf8) }
-      try body(folder)
+      ] { try text.write(toFile: "\(directory)/\(name)", atomically: true, encoding: .utf8) }
+      try body(directory)
     }
   }
 
-  @Test("A folder includes `.yml` files, and the output ends with the number of failed scenarios")
+  @Test("A directory includes `.yml` files, and the output ends with the number of failed scenarios")
   func text() throws {
-    try Self.within { folder in
-      let answer = try Tool.run("run", folder, "--artifacts", "none")
+    try Self.within { directory in
+      let answer = try Tool.run("run", directory, "--artifacts", "none")
       #expect(answer.status == 1)
       #expect(answer.lines.prefix(3).map { $0.prefix(9) } == ["  ✓ quick", "  ✗ stric", "  ✓ other"])
       #expect(answer.lines.last == "  ✗ 1 of 3 scenarios failed.")
       #expect(answer.lines.count < 12)
-      #expect(answer.output.contains("\n    ./faultline run \(folder)/b.yml --seed 1\n"))
+      #expect(answer.output.contains("\n    ./faultline run \(directory)/b.yml --seed 1\n"))
     }
   }
 
   @Test("`--quiet` prints only failures, each with its command", arguments: ["text", "json"])
   func quiet(format: String) throws {
-    try Self.within { folder in
-      let answer = try Tool.run("run", folder, "--artifacts", "none", "--quiet", "--format", format)
+    try Self.within { directory in
+      let answer = try Tool.run("run", directory, "--artifacts", "none", "--quiet", "--format", format)
       let text = format == "text" ? answer.output : answer.errors
       #expect(answer.status == 1)
       #expect(text.contains("✗ strict, seed 1 missed elections") && !text.contains("quick"))
-      #expect(text.contains("./faultline run \(folder)/b.yml --seed 1"))
+      #expect(text.contains("./faultline run \(directory)/b.yml --seed 1"))
       if format == "json" { #expect(try answer.lines.map(Tool.object).count == 3) }
     }
   }
 
-  @Test("Files and folders that are not included as scenarios are reported")
+  @Test("Files and directories that are not included as scenarios are reported")
   func leftovers() throws {
-    try Self.within { folder in
-      try FileManager.default.createDirectory(atPath: "\(folder)/more/deep", withIntermediateDirectories: true)
+    try Self.within { directory in
+      try FileManager.default.createDirectory(atPath: "\(directory)/more/deep", withIntermediateDirectories: true)
       for name in ["more/deep/d.yml", "old.yaml.off", "plain.txt"] {
-        try FileManager.default.copyItem(atPath: "\(folder)/a.yaml", toPath: "\(folder)/\(name)")
+        try FileManager.default.copyItem(atPath: "\(directory)/a.yaml", toPath: "\(directory)/\(name)")
       }
-      try "notes".write(toFile: "\(folder)/notes.md", atomically: true, encoding: .utf8)
-      let answer = try Tool.run("validate", folder)
+      try "notes".write(toFile: "\(directory)/notes.md", atomically: true, encoding: .utf8)
+      let answer = try Tool.run("validate", directory)
       #expect(answer.status == 0 && answer.lines.count == 3)
       #expect(
-        answer.errors == "\(folder): not included: the folder more (1 scenario), old.yaml.off, plain.txt\n")
-      #expect(try Tool.run("validate", "\(folder)/more").errors.contains("it holds the folder deep (1 scenario)"))
+        answer.errors == "\(directory): not included: the directory more (1 scenario), old.yaml.off, plain.txt\n")
+      #expect(try Tool.run("validate", "\(directory)/more").errors.contains("it holds the directory deep (1 scenario)"))
     }
   }
 
   @Test("The JUnit report names the scenario file and the page of each failure")
   func junit() throws {
-    try Self.within { folder in
-      let file = "\(folder)/reports/a.xml"
-      #expect(try Tool.run("run", folder, "--out", "\(folder)/runs", "--junit", file, "--quiet").status == 1)
+    try Self.within { directory in
+      let file = "\(directory)/reports/a.xml"
+      #expect(try Tool.run("run", directory, "--out", "\(directory)/runs", "--junit", file, "--quiet").status == 1)
       let xml = try String(contentsOfFile: file, encoding: .utf8)
       #expect(XMLParser(data: Data(xml.utf8)).parse())
       #expect(xml.components(separatedBy: "<testsuite ").count == 4)
-      #expect(xml.contains("file=\"\(folder)/b.yml\""))
+      #expect(xml.contains("file=\"\(directory)/b.yml\""))
       #expect(xml.contains("<failure type=\"elections\" message=\"missed elections"))
       let page = try #require(xml.firstMatch(of: /ATTACHMENT\|([^\]]+)\]\]/)).output.1
       #expect(page.hasSuffix("/report.html") && FileManager.default.fileExists(atPath: String(page)))
       #expect(xml.components(separatedBy: "ATTACHMENT").count == 2, "of what passed nobody needs a page")
       // The path is checked before any run starts.
-      let answer = try Tool.run("run", folder, "--artifacts", "none", "--junit", folder)
+      let answer = try Tool.run("run", directory, "--artifacts", "none", "--junit", directory)
       #expect(answer.status == 74 && answer.output.isEmpty)
     }
   }
 
   @Test("`sweep` uses the scenario's own seed by default and keeps the page of a failure")
   func sweep() throws {
-    try Self.within { folder in
-      let file = "\(folder)/a.xml"
-      let arguments = ["\(folder)/b.yml", "--set", "seed=9", "--out", "\(folder)/s", "--junit", file]
+    try Self.within { directory in
+      let file = "\(directory)/a.xml"
+      let arguments = ["\(directory)/b.yml", "--set", "seed=9", "--out", "\(directory)/s", "--junit", file]
       let answer = try Tool.run(["sweep"] + arguments)
       #expect(answer.status == 1)
       #expect(answer.lines.last == "  ✗ strict failed.")
       let page = try #require(
         try String(contentsOfFile: file, encoding: .utf8).firstMatch(of: /ATTACHMENT\|([^\]]+)\]\]/)
       ).output.1
-      #expect(page.hasPrefix("\(folder)/s/failures/strict/9-"))
+      #expect(page.hasPrefix("\(directory)/s/failures/strict/9-"))
       #expect(try String(contentsOfFile: String(page), encoding: .utf8).contains("missed elections"))
       // Later reports refer to the same page without repeating the run.
-      let later = try Tool.run("results", "\(folder)/s", "--format", "json")
+      let later = try Tool.run("results", "\(directory)/s", "--format", "json")
       let failure = try #require((try Tool.object(later.output)["failures"] as? [[String: Any]])?.first)
       #expect(page.hasPrefix(failure["artifacts"] as? String ?? "none"))
       #expect(!(try Tool.run(["sweep"] + arguments).errors.contains("Repeating")))
@@ -101,15 +101,15 @@ struct SeveralScenariosTests {
 
   @Test("`--measures` prints a single table to standard output")
   func measures() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let sweep = ["sweep", "\(folder)/quick.yaml", "--seeds", "1..3", "--out", "\(folder)/a"]
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let sweep = ["sweep", "\(directory)/quick.yaml", "--seeds", "1..3", "--out", "\(directory)/a"]
       let answer = try Tool.run(
-        sweep + ["--measures", "availability,client_latency.p99", "--csv", "\(folder)/a.csv"])
+        sweep + ["--measures", "availability,client_latency.p99", "--csv", "\(directory)/a.csv"])
       #expect(answer.status == 0, "\(answer.errors)")
       #expect(answer.lines.count == 4 && answer.lines.allSatisfy { $0.hasPrefix("|") && $0.hasSuffix("|") })
-      let table = try String(contentsOfFile: "\(folder)/a.csv", encoding: .utf8).split(separator: "\n")
+      let table = try String(contentsOfFile: "\(directory)/a.csv", encoding: .utf8).split(separator: "\n")
       #expect(table.count == 3 && table[0].hasPrefix("scenario,settings,network.latency,seeds,availability,"))
-      #expect(try Tool.run("results", "\(folder)/a", "--measures", "speed").status == 64)
+      #expect(try Tool.run("results", "\(directory)/a", "--measures", "speed").status == 64)
     }
   }
 

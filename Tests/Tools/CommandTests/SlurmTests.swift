@@ -3,7 +3,7 @@ import Testing
 
 /// Fake Slurm commands for a sweep: a job runs immediately, its tasks one after another.
 private struct Understudy {
-  let folder: String
+  let directory: String
 
   private static let sbatch = """
     #!/bin/sh
@@ -29,31 +29,31 @@ private struct Understudy {
     wc -l <"$home/calls"
     """
 
-  init(in folder: String) throws {
-    self.folder = folder
+  init(in directory: String) throws {
+    self.directory = directory
     for (name, text) in [("sbatch", Self.sbatch), ("squeue", "#!/bin/sh\n"), ("scancel", "#!/bin/sh\n")] {
-      try Tool.install(script: text + "\n", as: "\(folder)/\(name)")
+      try Tool.install(script: text + "\n", as: "\(directory)/\(name)")
     }
   }
 
   /// Makes a task fail this many times, as if its node were lost.
   func lose(_ task: Int, times: Int) throws {
     try Data(String(repeating: "lost\n", count: times).utf8).write(
-      to: URL(fileURLWithPath: "\(folder)/lost-\(task)"))
+      to: URL(fileURLWithPath: "\(directory)/lost-\(task)"))
   }
 
   var calls: [String] {
-    String(decoding: FileManager.default.contents(atPath: "\(folder)/calls") ?? Data(), as: UTF8.self)
+    String(decoding: FileManager.default.contents(atPath: "\(directory)/calls") ?? Data(), as: UTF8.self)
       .split(separator: "\n").map(String.init)
   }
 
   func sweep(_ arguments: String...) throws -> Tool.Answer {
-    try run(["sweep", "\(folder)/quick.yaml"] + arguments)
+    try run(["sweep", "\(directory)/quick.yaml"] + arguments)
   }
 
   func run(_ arguments: [String]) throws -> Tool.Answer {
     let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
-    return try Tool.run(arguments + ["--engine", "slurm"], environment: ["PATH": "\(folder):\(path)"])
+    return try Tool.run(arguments + ["--engine", "slurm"], environment: ["PATH": "\(directory):\(path)"])
   }
 }
 
@@ -61,19 +61,19 @@ private struct Understudy {
 struct SlurmTests {
   @Test("A sweep with Slurm gives the same results as on one machine, in one file")
   func whole() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let slurm = try Understudy(in: folder)
-      let answer = try slurm.sweep("--out", "\(folder)/a", "--parts", "3", "--sbatch", "--partition=long")
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let slurm = try Understudy(in: directory)
+      let answer = try slurm.sweep("--out", "\(directory)/a", "--parts", "3", "--sbatch", "--partition=long")
       #expect(answer.status == 0, "\(answer.errors)")
       #expect(slurm.calls.count == 2)
       #expect(
         slurm.calls.first?.contains("--array=1-3") == true && slurm.calls.last?.contains("afterany:1") == true)
       #expect(slurm.calls.allSatisfy { $0.contains("--partition=long") })
-      try Tool.run("sweep", "\(folder)/quick.yaml", "--out", "\(folder)/b", "--quiet")
-      #expect(try SweepFixture.export("\(folder)/a") == SweepFixture.export("\(folder)/b"))
-      #expect(try Tool.files(in: "\(folder)/a").keys.sorted() == ["results.sqlite"])
+      try Tool.run("sweep", "\(directory)/quick.yaml", "--out", "\(directory)/b", "--quiet")
+      #expect(try SweepFixture.export("\(directory)/a") == SweepFixture.export("\(directory)/b"))
+      #expect(try Tool.files(in: "\(directory)/a").keys.sorted() == ["results.sqlite"])
       // Finished results are shown without running anything.
-      #expect(try slurm.sweep("--out", "\(folder)/a").status == 0)
+      #expect(try slurm.sweep("--out", "\(directory)/a").status == 0)
       #expect(slurm.calls.count == 2)
     }
   }
@@ -81,11 +81,11 @@ struct SlurmTests {
   @Test("Neither finished parts nor merged results outlive their program", .enabled(if: ServerRun.isPossible))
   func changedProgram() throws {
     let place = try Workspace("nodes: 1, server: {command: sh /scenario/node.sh}")
-    let slurm = try Understudy(in: place.folder)
+    let slurm = try Understudy(in: place.directory)
     func sweep(_ script: String) throws -> Int32 {
-      try script.write(toFile: "\(place.folder)/node.sh", atomically: true, encoding: .utf8)
-      let options = ["--seeds", "1..2", "--parts", "2", "--no-report", "--out", "\(place.folder)/out"]
-      return try slurm.run(["sweep", "\(place.folder)/run.yaml"] + options).status
+      try script.write(toFile: "\(place.directory)/node.sh", atomically: true, encoding: .utf8)
+      let options = ["--seeds", "1..2", "--parts", "2", "--no-report", "--out", "\(place.directory)/out"]
+      return try slurm.run(["sweep", "\(place.directory)/run.yaml"] + options).status
     }
     try slurm.lose(2, times: 2)
     #expect(try sweep("exit 1") == 70)
@@ -97,58 +97,58 @@ struct SlurmTests {
 
   @Test("A hunt with Slurm has the runs of one on this machine, and names a part that was lost")
   func hunt() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let slurm = try Understudy(in: folder)
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let slurm = try Understudy(in: directory)
       let hunt = ["hunt", Tool.leaderCrash, "--runs", "8", "--seed", "5", "--out"]
-      let answer = try slurm.run(hunt + ["\(folder)/a", "--parts", "3"])
+      let answer = try slurm.run(hunt + ["\(directory)/a", "--parts", "3"])
       #expect(answer.status == 0 && !answer.errors.contains("warning"), "\(answer.text)")
-      #expect(try answer.output == Tool.run(hunt + ["\(folder)/b"]).output)
+      #expect(try answer.output == Tool.run(hunt + ["\(directory)/b"]).output)
       try slurm.lose(2, times: 1)
-      #expect(try slurm.run(hunt + ["\(folder)/c", "--parts", "3"]).errors.contains("part 2 has added no run"))
+      #expect(try slurm.run(hunt + ["\(directory)/c", "--parts", "3"]).errors.contains("part 2 has added no run"))
       for part in 1...3 { try slurm.lose(part, times: 1) }
-      #expect(try slurm.run(hunt + ["\(folder)/d", "--parts", "3"]).status == 2)
+      #expect(try slurm.run(hunt + ["\(directory)/d", "--parts", "3"]).status == 2)
     }
   }
 
   @Test("A lost part is submitted once more; if it is lost again, the error names it")
   func lost() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let slurm = try Understudy(in: folder)
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let slurm = try Understudy(in: directory)
       try slurm.lose(2, times: 1)
-      let answer = try slurm.sweep("--out", "\(folder)/a", "--parts", "3", "--format", "json")
+      let answer = try slurm.sweep("--out", "\(directory)/a", "--parts", "3", "--format", "json")
       #expect(answer.status == 0, "\(answer.errors)")
       #expect(slurm.calls.contains { $0.contains("--array=2 ") })
       #expect(try Tool.object(answer.output)["runs"] as? Int == 40)
       try slurm.lose(3, times: 2)
-      let gone = try slurm.sweep("--out", "\(folder)/b", "--parts", "3")
-      #expect(gone.status == 70 && gone.errors.contains("\(folder)/b/parts/3"))
-      #expect(!FileManager.default.fileExists(atPath: "\(folder)/b/results.sqlite"))
+      let gone = try slurm.sweep("--out", "\(directory)/b", "--parts", "3")
+      #expect(gone.status == 70 && gone.errors.contains("\(directory)/b/parts/3"))
+      #expect(!FileManager.default.fileExists(atPath: "\(directory)/b/results.sqlite"))
       // Finished parts are kept, and the same command runs only the missing one.
-      let later = try slurm.sweep("--out", "\(folder)/b", "--parts", "3", "--quiet")
+      let later = try slurm.sweep("--out", "\(directory)/b", "--parts", "3", "--quiet")
       #expect(later.status == 0 && slurm.calls.contains { $0.contains("--array=3 ") })
     }
   }
 
   @Test("A violation in one part sets the exit code of the whole sweep")
   func violation() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let slurm = try Understudy(in: folder)
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let slurm = try Understudy(in: directory)
       let answer = try slurm.sweep(
-        "--out", "\(folder)/a", "--parts", "2", "--set", "expect.1={measure: elections, at_most: 1}", "--quiet")
+        "--out", "\(directory)/a", "--parts", "2", "--set", "expect.1={measure: elections, at_most: 1}", "--quiet")
       #expect(answer.status == 1, "\(answer.errors)")
     }
   }
 
   @Test("Conflicting options exit with 64, and a machine without Slurm with 69")
   func refusals() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let scenario = "\(folder)/quick.yaml"
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let scenario = "\(directory)/quick.yaml"
       for arguments in [["--shard", "1/2"], ["--jobs", "2"], ["--budget", "1s"], ["--parts", "0"]] {
-        #expect(try Tool.run(["sweep", scenario, "--out", folder, "--engine", "slurm"] + arguments).status == 64)
+        #expect(try Tool.run(["sweep", scenario, "--out", directory, "--engine", "slurm"] + arguments).status == 64)
       }
-      #expect(try Tool.run("sweep", scenario, "--out", folder, "--parts", "3").status == 64)
+      #expect(try Tool.run("sweep", scenario, "--out", directory, "--parts", "3").status == 64)
       let answer = try Tool.run(
-        ["sweep", scenario, "--out", "\(folder)/a", "--engine", "slurm"], environment: ["PATH": "/nowhere"])
+        ["sweep", scenario, "--out", "\(directory)/a", "--engine", "slurm"], environment: ["PATH": "/nowhere"])
       #expect(answer.status == 69 && answer.errors.contains("sbatch"))
     }
   }

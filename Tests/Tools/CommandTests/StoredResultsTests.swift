@@ -14,9 +14,9 @@ struct StoredResultsTests {
 
   /// `$F` is Faultline.
   @discardableResult
-  private func shell(_ script: String, in folder: String) throws -> Tool.Answer {
-    let environment = ["F": Tool.path, "FAULTLINE_CACHE": "\(folder)/cache"]
-    return try Tool.run(["-c", script], in: folder, environment: environment, program: "/bin/sh")
+  private func shell(_ script: String, in directory: String) throws -> Tool.Answer {
+    let environment = ["F": Tool.path, "FAULTLINE_CACHE": "\(directory)/cache"]
+    return try Tool.run(["-c", script], in: directory, environment: environment, program: "/bin/sh")
   }
 
   @Test(
@@ -33,8 +33,8 @@ struct StoredResultsTests {
     ])
   func changed(script: String, setup: String, change: String, file: String) throws {
     let place = try server(script)
-    #expect(try shell("\(setup)\n\(Self.sweep) --out sw", in: place.folder).status == 0)
-    let answer = try shell("\(change)\n\(Self.sweep) --out sw", in: place.folder)
+    #expect(try shell("\(setup)\n\(Self.sweep) --out sw", in: place.directory).status == 0)
+    let answer = try shell("\(change)\n\(Self.sweep) --out sw", in: place.directory)
     #expect(answer.status == 1 && answer.errors.hasPrefix("\(file) has changed"), "\(answer.text)")
   }
 
@@ -42,9 +42,9 @@ struct StoredResultsTests {
   func unchanged(out: String) throws {
     let place = try server(". /scenario/good", "client: {put: {command: 'true'}}")
     try shell(
-      "\(Self.sweep) --out \(out) --junit one.xml >first; $F run run.yaml --no-report >run.log", in: place.folder)
-    try shell("cp good copy; mv copy good; echo >bad", in: place.folder)
-    let answer = try shell("\(Self.sweep) --out \(out) --junit reports/two.xml >second", in: place.folder)
+      "\(Self.sweep) --out \(out) --junit one.xml >first; $F run run.yaml --no-report >run.log", in: place.directory)
+    try shell("cp good copy; mv copy good; echo >bad", in: place.directory)
+    let answer = try shell("\(Self.sweep) --out \(out) --junit reports/two.xml >second", in: place.directory)
     #expect(answer.status == 0 && answer.errors.contains("2 have their results"), "\(answer.text)")
   }
 
@@ -54,18 +54,18 @@ struct StoredResultsTests {
   func recovery(command: String) throws {
     let place = try server("if [ -e mark ]; then . /scenario/bad; fi; sleep 0.1; echo >mark; sync")
     let search = "$F \(command) run.yaml --jobs 1 --shrink 1ms"
-    #expect(try shell("mkdir p; mv *.* bad p; cd p; \(search)", in: place.folder).status == 1)
-    let copied = try shell("cp -r p q; cd q; \(search)", in: place.folder)
+    #expect(try shell("mkdir p; mv *.* bad p; cd p; \(search)", in: place.directory).status == 1)
+    let copied = try shell("cp -r p q; cd q; \(search)", in: place.directory)
     #expect(copied.status == 1 && !copied.errors.contains("no longer count"), "\(copied.text)")
-    let fixed = try shell("cp good q/bad; cd q; \(search)", in: place.folder)
+    let fixed = try shell("cp good q/bad; cd q; \(search)", in: place.directory)
     #expect(fixed.status == 0 && fixed.errors.contains("bad has changed"), "\(fixed.text)")
   }
 
   @Test("A reused setup counts for every scenario that shares it")
   func reusedSetup() throws {
     let place = try server("", "setup: sh /scenario/good, reuse_setup: true")
-    try shell("sed 's/name: run/name: two/' run.yaml >two.yaml; \(Self.sweep) two.yaml --out sw", in: place.folder)
-    let answer = try shell("cp bad good; \(Self.sweep) two.yaml --out sw", in: place.folder)
+    try shell("sed 's/name: run/name: two/' run.yaml >two.yaml; \(Self.sweep) two.yaml --out sw", in: place.directory)
+    let answer = try shell("cp bad good; \(Self.sweep) two.yaml --out sw", in: place.directory)
     #expect(answer.errors.ranges(of: "good has changed").count == 2, "\(answer.text)")
   }
 
@@ -73,18 +73,18 @@ struct StoredResultsTests {
   func merged() throws {
     let place = try server(". /scenario/good")
     let parts = "for n in 1 2; do \(Self.sweep) --shard $n/2 --out p$n; done"
-    #expect(try shell("\(parts); $F merge p1 p2 --out all", in: place.folder).status == 0)
+    #expect(try shell("\(parts); $F merge p1 p2 --out all", in: place.directory).status == 0)
     let mixed = try shell(
-      "cp bad good; \(Self.sweep) --shard 2/2 --out p3; $F merge p1 p3 --out mixed", in: place.folder)
+      "cp bad good; \(Self.sweep) --shard 2/2 --out p3; $F merge p1 p3 --out mixed", in: place.directory)
     #expect(mixed.status == 65 && mixed.errors.contains("good has changed"), "\(mixed.text)")
-    #expect(try shell("\(Self.sweep) --out all", in: place.folder).status == 1)
+    #expect(try shell("\(Self.sweep) --out all", in: place.directory).status == 1)
   }
 
   @Test("A change during a command ends it", arguments: ["hunt --for 30s", "sweep --seeds 1..99999 --budget 30s"])
   func concurrentChange(command: String) throws {
     let place = try server(". /scenario/good")
     let editor = "while sleep 0.1; do echo >>good; done & trap \"kill $!\" EXIT"
-    let answer = try shell("\(editor); $F \(command) run.yaml --jobs 1 --out o", in: place.folder)
+    let answer = try shell("\(editor); $F \(command) run.yaml --jobs 1 --out o", in: place.directory)
     #expect(answer.status == 65 && answer.errors.contains("good has changed while"), "\(answer.text)")
   }
 
@@ -96,8 +96,8 @@ struct StoredResultsTests {
       "services: {a: {image: ./root, volumes: ['./app:/app'], command: sh -ec '. /etc/a; . /app/a; sleep 999'}}",
       files: ["root/etc/a": "true", "app/a": "true"])
     let sweep = "$F sweep compose.yaml --out sw --no-report"
-    #expect(try shell("\(sweep) && \(sweep)", in: project.folder).errors.contains("1 have their results"))
-    let answer = try shell("echo false >\(file); \(sweep)", in: project.folder)
+    #expect(try shell("\(sweep) && \(sweep)", in: project.directory).errors.contains("1 have their results"))
+    let answer = try shell("echo false >\(file); \(sweep)", in: project.directory)
     #expect(answer.status != 0 && answer.errors.contains("\(name) has changed"), "\(answer.text)")
   }
 
@@ -112,8 +112,8 @@ struct StoredResultsTests {
     let place = try Workspace("", files: ["node.sh": ". ${0%/*}/module; cat >/dev/null", "module": "true"])
     let scenario = "{faultline: 1, name: run, duration: 100ms, expect: [safety], cluster: {\(cluster)}}"
     let sweep = "\(Self.sweep) --out sw"
-    let same = try shell("echo '\(scenario)' >run.yaml; \(sweep); \(sweep)", in: place.folder)
+    let same = try shell("echo '\(scenario)' >run.yaml; \(sweep); \(sweep)", in: place.directory)
     #expect(same.errors.contains("2 have their results"), "\(same.text)")
-    #expect(try shell("echo exit >module; \(sweep)", in: place.folder).errors.contains("module has changed"))
+    #expect(try shell("echo exit >module; \(sweep)", in: place.directory).errors.contains("module has changed"))
   }
 }

@@ -15,27 +15,27 @@ enum SweepFixture {
 
     """
 
-  /// A folder with `quick.yaml` in it.
+  /// A directory with `quick.yaml` in it.
   static func within<Result>(_ body: (String) throws -> Result) throws -> Result {
-    try Tool.within { folder in
-      try Data(text.utf8).write(to: URL(fileURLWithPath: "\(folder)/quick.yaml"))
-      return try body(folder)
+    try Tool.within { directory in
+      try Data(text.utf8).write(to: URL(fileURLWithPath: "\(directory)/quick.yaml"))
+      return try body(directory)
     }
   }
 
   /// The files of `export` by name, without the one that depends on the machine.
   static func export(_ results: String) throws -> [String: Data] {
-    try Tool.within { folder in
-      let answer = try Tool.run("export", results, "--csv", folder)
+    try Tool.within { directory in
+      let answer = try Tool.run("export", results, "--csv", directory)
       #expect(answer.status == 0, "\(answer.errors)")
-      return try Tool.files(in: folder).filter { $0.key != "costs.csv" }
+      return try Tool.files(in: directory).filter { $0.key != "costs.csv" }
     }
   }
 
   static func costs(_ results: String) throws -> [String] {
-    try Tool.within { folder in
-      try Tool.run("export", results, "--csv", folder)
-      return String(decoding: FileManager.default.contents(atPath: "\(folder)/costs.csv") ?? Data(), as: UTF8.self)
+    try Tool.within { directory in
+      try Tool.run("export", results, "--csv", directory)
+      return String(decoding: FileManager.default.contents(atPath: "\(directory)/costs.csv") ?? Data(), as: UTF8.self)
         .split(separator: "\n").map(String.init)
     }
   }

@@ -5,8 +5,8 @@ import Testing
 struct SweepTests {
   @Test("A sweep runs every seed at every point, writes one file, and repeats no finished run")
   func whole() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let sweep = ["sweep", "\(folder)/quick.yaml", "--out", "\(folder)/a", "--format", "json"]
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let sweep = ["sweep", "\(directory)/quick.yaml", "--out", "\(directory)/a", "--format", "json"]
       let first = try Tool.run(sweep)
       #expect(first.status == 0, "\(first.errors)")
       #expect(first.lines.count == 1)
@@ -14,25 +14,25 @@ struct SweepTests {
       #expect(summary["runs"] as? Int == 40 && summary["asked"] as? Int == 40)
       let points = try #require(summary["points"] as? [[String: Any]])
       #expect(points.compactMap { $0["settings"] as? String } == ["network.latency=1ms", "network.latency=2ms"])
-      #expect(try Tool.files(in: "\(folder)/a").keys.sorted() == ["results.sqlite"])
-      let costs = try SweepFixture.costs("\(folder)/a")
+      #expect(try Tool.files(in: "\(directory)/a").keys.sorted() == ["results.sqlite"])
+      let costs = try SweepFixture.costs("\(directory)/a")
       let second = try Tool.run(sweep)
       #expect(second.status == 0 && second.output == first.output)
       #expect(second.errors.contains("40 have their results"))
-      #expect(try SweepFixture.costs("\(folder)/a") == costs)
-      #expect(try Tool.run("results", "\(folder)/a", "--format", "json").output == first.output)
+      #expect(try SweepFixture.costs("\(directory)/a") == costs)
+      #expect(try Tool.run("results", "\(directory)/a", "--format", "json").output == first.output)
     }
   }
 
   @Test("A seed reaches the same digest in a sweep as in a single run")
   func digests() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      try Tool.run("sweep", "\(folder)/quick.yaml", "--out", "\(folder)/a", "--quiet")
-      let rows = String(decoding: try #require(SweepFixture.export("\(folder)/a")["runs.csv"]), as: UTF8.self)
+    try SweepFixture.within { (directory: String) throws -> Void in
+      try Tool.run("sweep", "\(directory)/quick.yaml", "--out", "\(directory)/a", "--quiet")
+      let rows = String(decoding: try #require(SweepFixture.export("\(directory)/a")["runs.csv"]), as: UTF8.self)
         .split(separator: "\n").map { $0.split(separator: ",", omittingEmptySubsequences: false) }
       let swept = rows.filter { $0[1] == "network.latency=2ms" }.map { String($0[5]) }
       let runs = try Tool.run(
-        "run", "\(folder)/quick.yaml", "--seeds", "1..20", "--set", "network.latency=2ms", "--format", "json",
+        "run", "\(directory)/quick.yaml", "--seeds", "1..20", "--set", "network.latency=2ms", "--format", "json",
         "--artifacts", "none", "--quiet")
       #expect(swept.count == 20)
       #expect(try runs.lines.map { try Tool.object($0)["digest"] as? String } == swept)
@@ -41,48 +41,48 @@ struct SweepTests {
 
   @Test("Merging shards in any order gives the same results as the whole sweep")
   func shards() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      try Tool.run("sweep", "\(folder)/quick.yaml", "--out", "\(folder)/whole", "--quiet")
+    try SweepFixture.within { (directory: String) throws -> Void in
+      try Tool.run("sweep", "\(directory)/quick.yaml", "--out", "\(directory)/whole", "--quiet")
       for part in 1...3 {
         let answer = try Tool.run(
-          "sweep", "\(folder)/quick.yaml", "--out", "\(folder)/\(part)", "--shard", "\(part)/3", "--quiet")
+          "sweep", "\(directory)/quick.yaml", "--out", "\(directory)/\(part)", "--shard", "\(part)/3", "--quiet")
         #expect(answer.status == 0, "\(answer.errors)")
       }
       let merge = try Tool.run(
-        "merge", "\(folder)/3", "\(folder)/1", "\(folder)/2", "--out", "\(folder)/merged", "--format", "json")
+        "merge", "\(directory)/3", "\(directory)/1", "\(directory)/2", "--out", "\(directory)/merged", "--format", "json")
       #expect(merge.status == 0, "\(merge.errors)")
-      #expect(try SweepFixture.export("\(folder)/merged") == SweepFixture.export("\(folder)/whole"))
-      #expect(try Tool.run("results", "\(folder)/whole", "--format", "json").output == merge.output)
-      let part = try Tool.run("merge", "\(folder)/1", "\(folder)/2", "--out", "\(folder)/part", "--quiet")
+      #expect(try SweepFixture.export("\(directory)/merged") == SweepFixture.export("\(directory)/whole"))
+      #expect(try Tool.run("results", "\(directory)/whole", "--format", "json").output == merge.output)
+      let part = try Tool.run("merge", "\(directory)/1", "\(directory)/2", "--out", "\(directory)/part", "--quiet")
       #expect(part.status == 2 && part.errors.contains("runs have results"), "what is missing may have failed")
-      let again = try Tool.run("merge", "\(folder)/1", "\(folder)/merged", "--out", "\(folder)/none")
+      let again = try Tool.run("merge", "\(directory)/1", "\(directory)/merged", "--out", "\(directory)/none")
       #expect(again.status == 65 && again.errors.contains("expected parts that share no seed"))
     }
   }
 
   @Test("A killed sweep keeps its finished seeds and resumes with the others")
   func killed() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let process = try SweepFixture.start("\(folder)/quick.yaml", "--seeds", "1..400", "--out", "\(folder)/a")
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let process = try SweepFixture.start("\(directory)/quick.yaml", "--seeds", "1..400", "--out", "\(directory)/a")
       try SweepFixture.wait {
-        try Tool.run("results", "\(folder)/a", "--quiet").status != 65 && runs("\(folder)/a") >= 20
+        try Tool.run("results", "\(directory)/a", "--quiet").status != 65 && runs("\(directory)/a") >= 20
       }
-      let seen = try runs("\(folder)/a")
+      let seen = try runs("\(directory)/a")
       let workers = SweepFixture.children(of: process.processIdentifier)
       #expect(!workers.isEmpty)
       kill(process.processIdentifier, SIGKILL)
       process.waitUntilExit()
-      let kept = try SweepFixture.costs("\(folder)/a")
+      let kept = try SweepFixture.costs("\(directory)/a")
       #expect(kept.count - 1 >= seen)
       try SweepFixture.wait { workers.allSatisfy { SweepFixture.state(of: $0) == nil } }
       let answer = try Tool.run(
-        "sweep", "\(folder)/quick.yaml", "--seeds", "1..400", "--out", "\(folder)/a", "--quiet")
+        "sweep", "\(directory)/quick.yaml", "--seeds", "1..400", "--out", "\(directory)/a", "--quiet")
       #expect(answer.status == 0, "\(answer.errors)")
-      let costs = Set(try SweepFixture.costs("\(folder)/a"))
+      let costs = Set(try SweepFixture.costs("\(directory)/a"))
       // Their costs are equal to the nanosecond, so they did not run again.
       #expect(costs.isSuperset(of: kept) && costs.count == 801)
-      try Tool.run("sweep", "\(folder)/quick.yaml", "--seeds", "1..400", "--out", "\(folder)/b", "--quiet")
-      #expect(try SweepFixture.export("\(folder)/a") == SweepFixture.export("\(folder)/b"))
+      try Tool.run("sweep", "\(directory)/quick.yaml", "--seeds", "1..400", "--out", "\(directory)/b", "--quiet")
+      #expect(try SweepFixture.export("\(directory)/a") == SweepFixture.export("\(directory)/b"))
     }
   }
 
@@ -90,61 +90,61 @@ struct SweepTests {
 
   @Test("Ctrl-C keeps finished results and exits with 130")
   func interrupted() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
-      let process = try SweepFixture.start("\(folder)/quick.yaml", "--seeds", "1..5000", "--out", "\(folder)/a")
+    try SweepFixture.within { (directory: String) throws -> Void in
+      let process = try SweepFixture.start("\(directory)/quick.yaml", "--seeds", "1..5000", "--out", "\(directory)/a")
       try SweepFixture.wait {
-        try Tool.run("results", "\(folder)/a", "--quiet").status != 65 && runs("\(folder)/a") > 0
+        try Tool.run("results", "\(directory)/a", "--quiet").status != 65 && runs("\(directory)/a") > 0
       }
       kill(process.processIdentifier, SIGINT)
       process.waitUntilExit()
       #expect(process.terminationReason == .exit && process.terminationStatus == 130)
-      #expect(try runs("\(folder)/a") > 0)
-      let told = try Tool.run("results", "\(folder)/a")
+      #expect(try runs("\(directory)/a") > 0)
+      let told = try Tool.run("results", "\(directory)/a")
       #expect(told.output.contains(" of 10,000 runs, none of them failed.") && !told.output.contains("✓"))
-      #expect(try Tool.files(in: "\(folder)/a").keys.sorted() == ["results.sqlite"])
+      #expect(try Tool.files(in: "\(directory)/a").keys.sorted() == ["results.sqlite"])
     }
   }
 
   @Test("A worker crash affects the result of only one seed")
   func crash() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
+    try SweepFixture.within { (directory: String) throws -> Void in
       let process = try SweepFixture.start(
-        "\(folder)/quick.yaml", "--seeds", "1..150", "--out", "\(folder)/a", "--jobs", "1")
+        "\(directory)/quick.yaml", "--seeds", "1..150", "--out", "\(directory)/a", "--jobs", "1")
       var workers: [Int32] = []
       try SweepFixture.wait {
         workers = SweepFixture.children(of: process.processIdentifier)
-        return try !workers.isEmpty && Tool.run("results", "\(folder)/a", "--quiet").status != 65
-          && runs("\(folder)/a") > 0
+        return try !workers.isEmpty && Tool.run("results", "\(directory)/a", "--quiet").status != 65
+          && runs("\(directory)/a") > 0
       }
       kill(workers[0], SIGSEGV)
       process.waitUntilExit()
       #expect(process.terminationStatus == 70)
-      let summary = try SweepFixture.json("\(folder)/a")
+      let summary = try SweepFixture.json("\(directory)/a")
       let verdicts = try #require(summary["verdicts"] as? [String: Int])
       #expect(verdicts["crashed"] == 1 && verdicts["pass"] == 299)
       let failure = try #require((summary["failures"] as? [[String: Any]])?.first)
       #expect((failure["sentence"] as? String)?.contains("signal 11") == true)
       #expect(
-        (failure["replay"] as? String)?.hasPrefix("./faultline run \(folder)/quick.yaml --set network.latency=")
+        (failure["replay"] as? String)?.hasPrefix("./faultline run \(directory)/quick.yaml --set network.latency=")
           == true)
       let retried = try Tool.run(
-        "sweep", "\(folder)/quick.yaml", "--seeds", "1..150", "--out", "\(folder)/a", "--retry", "--quiet")
+        "sweep", "\(directory)/quick.yaml", "--seeds", "1..150", "--out", "\(directory)/a", "--retry", "--quiet")
       #expect(retried.status == 0)
     }
   }
 
   @Test("A seed that exceeds the time or memory limit is reported as hung or out of memory")
   func limits() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
+    try SweepFixture.within { (directory: String) throws -> Void in
       let hung = try Tool.run(
-        "sweep", Tool.leaderCrash, "--seeds", "1..3", "--timeout", "200ms", "--out", "\(folder)/a", "--format",
+        "sweep", Tool.leaderCrash, "--seeds", "1..3", "--timeout", "200ms", "--out", "\(directory)/a", "--format",
         "json",
         "--set", "duration=5000s")
       #expect(hung.status == 70)
       #expect(try (Tool.object(hung.output)["verdicts"] as? [String: Int])?["hung"] == 3)
       #expect(hung.output.contains("it took more than 200"))
       let greedy = try Tool.run(
-        "sweep", "\(folder)/quick.yaml", "--seeds", "1..2", "--out", "\(folder)/b", "--memory", "256MiB", "--set",
+        "sweep", "\(directory)/quick.yaml", "--seeds", "1..2", "--out", "\(directory)/b", "--memory", "256MiB", "--set",
         "duration=2000s", "--set", "workload.rate=2000/s", "--set", "workload.value_size=16KiB", "--format", "json")
       #expect(greedy.status == 70, "\(greedy.output)")
       #expect(try (Tool.object(greedy.output)["verdicts"] as? [String: Int])?["out_of_memory"] == 4)
@@ -153,10 +153,10 @@ struct SweepTests {
 
   @Test("A failing seed is shown with a command that reproduces the failure")
   func failing() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
+    try SweepFixture.within { (directory: String) throws -> Void in
       let answer = try Tool.run(
-        "sweep", "\(folder)/quick.yaml", "--seeds", "1..12", "--out", "\(folder)/a", "--format", "json", "--set",
-        "expect.1={measure: elections, at_most: 1}", "--csv", "\(folder)/a.csv", "--junit", "\(folder)/a.xml")
+        "sweep", "\(directory)/quick.yaml", "--seeds", "1..12", "--out", "\(directory)/a", "--format", "json", "--set",
+        "expect.1={measure: elections, at_most: 1}", "--csv", "\(directory)/a.csv", "--junit", "\(directory)/a.xml")
       #expect(answer.status == 1)
       let failures = try #require(try Tool.object(answer.output)["failures"] as? [[String: Any]])
       #expect(failures.compactMap { $0["fingerprint"] as? String } == ["elections"])
@@ -169,12 +169,12 @@ struct SweepTests {
       try process.run()
       process.waitUntilExit()
       #expect(process.terminationStatus == 1)
-      let table = String(decoding: FileManager.default.contents(atPath: "\(folder)/a.csv") ?? Data(), as: UTF8.self)
+      let table = String(decoding: FileManager.default.contents(atPath: "\(directory)/a.csv") ?? Data(), as: UTF8.self)
       #expect(
         table.hasPrefix("scenario,settings,network.latency,measure,statistic,unit,runs,figure,value,low95,high95\n")
       )
       let report = String(
-        decoding: FileManager.default.contents(atPath: "\(folder)/a.xml") ?? Data(), as: UTF8.self)
+        decoding: FileManager.default.contents(atPath: "\(directory)/a.xml") ?? Data(), as: UTF8.self)
       #expect(
         report.components(separatedBy: "<testcase ").count == 25 && report.contains("<failure type=\"elections\""))
     }
@@ -182,15 +182,15 @@ struct SweepTests {
 
   @Test("A sweep stops at its first failure with `--fail-fast`, or when its budget is used up")
   func stops() throws {
-    try SweepFixture.within { (folder: String) throws -> Void in
+    try SweepFixture.within { (directory: String) throws -> Void in
       let fast = try Tool.run(
-        "sweep", "\(folder)/quick.yaml", "--seeds", "1..2000", "--out", "\(folder)/a", "--format", "json",
+        "sweep", "\(directory)/quick.yaml", "--seeds", "1..2000", "--out", "\(directory)/a", "--format", "json",
         "--fail-fast",
         "--set", "expect.1={measure: elections, at_most: 0}")
       #expect(fast.status == 1)
       #expect(try Tool.object(fast.output)["runs"] as? Int ?? 4_000 < 2_000)
       let short = try Tool.run(
-        "sweep", "\(folder)/quick.yaml", "--seeds", "1..100000", "--out", "\(folder)/b", "--format", "json",
+        "sweep", "\(directory)/quick.yaml", "--seeds", "1..100000", "--out", "\(directory)/b", "--format", "json",
         "--budget",
         "1500ms")
       let runs = try Tool.object(short.output)["runs"] as? Int ?? 0
@@ -201,7 +201,7 @@ struct SweepTests {
 
   @Test("A grid of 1,000 points with a million keys is read within 30 seconds of CPU time")
   func largeGrid() throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let segments = (1...100).map(String.init).joined(separator: ", ")
       let scenario = """
         faultline: 1
@@ -212,9 +212,9 @@ struct SweepTests {
         expect: [safety]
         sweep: {seeds: 1..1, vary: {cluster.raft.batch: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], cluster.raft.segment: [\(segments)]}}
         """
-      try Data(scenario.utf8).write(to: URL(fileURLWithPath: "\(folder)/grid.yaml"))
+      try Data(scenario.utf8).write(to: URL(fileURLWithPath: "\(directory)/grid.yaml"))
       let answer = try Tool.run(
-        ["-c", "ulimit -t 30; exec \"$F\" sweep grid.yaml --budget 1ms --out a"], in: folder,
+        ["-c", "ulimit -t 30; exec \"$F\" sweep grid.yaml --budget 1ms --out a"], in: directory,
         environment: ["F": Tool.path], program: "/bin/sh")
       // 2 if the budget is used up before the first run finishes.
       #expect([0, 2].contains(answer.status), "\(answer)")

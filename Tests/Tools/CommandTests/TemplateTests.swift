@@ -36,7 +36,8 @@ struct TemplateTests {
     var running: [Substring: Int] = [:]
     for line in said.dropFirst(2).dropLast(2) {
       running[line.dropFirst(), default: 0] += line.hasPrefix("+") ? 1 : -1
-      let (serial, parallel) = (running["serial"] ?? 0, running["parallel"] ?? 0)
+      let serial = running["serial"] ?? 0
+      let parallel = running["parallel"] ?? 0
       #expect(serial == 0 || serial + parallel == 1)
     }
     #expect(running == ["serial": 0, "parallel": 0, "anytime": 0])
@@ -99,7 +100,8 @@ struct TemplateTests {
         client: {image: ./root, test: {command: 'sleep 2; nc db 80 </dev/null'}}
         workload: {type: test, clients: 1, think: 1s}
       """)
-    let (calm, broken) = (try project.run(), try project.run("faults=[{at: 4s, for: 5s, crash: db}]"))
+    let calm = try project.run()
+    let broken = try project.run("faults=[{at: 4s, for: 5s, crash: db}]")
     #expect(calm.status == 0 && calm.output.contains("the test passed"), "\(calm.text)")
     #expect(broken.status == 1 && broken.output.contains("refused"), "\(broken.text)")
     #expect(try project.run("workload.timeout=3s", "faults=[{at: 4s, for: 5s, pause: db}]").status == 2)

@@ -31,20 +31,20 @@ struct Tool {
   /// - Parameter environment: variables to add to the test's own.
   @discardableResult
   static func run(
-    _ arguments: String..., in folder: String? = nil, environment: [String: String] = [:]
+    _ arguments: String..., in directory: String? = nil, environment: [String: String] = [:]
   ) throws -> Answer {
-    try run(arguments, in: folder, environment: environment)
+    try run(arguments, in: directory, environment: environment)
   }
 
   @discardableResult
   static func run(
-    _ arguments: [String], in folder: String? = nil, environment: [String: String] = [:], program: String = path
+    _ arguments: [String], in directory: String? = nil, environment: [String: String] = [:], program: String = path
   ) throws -> Answer {
     let process = Process()
     process.executableURL = URL(fileURLWithPath: program)
     process.arguments = arguments
     process.environment = Self.environment.merging(environment) { $1 }
-    if let folder { process.currentDirectoryURL = URL(fileURLWithPath: folder) }
+    if let directory { process.currentDirectoryURL = URL(fileURLWithPath: directory) }
     // Files instead of pipes, so that the test need not read both at once.
     let place = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
     defer { for end in [".out", ".err"] { try? FileManager.default.removeItem(atPath: place + end) } }
@@ -65,12 +65,12 @@ struct Tool {
       output: text(".out"), errors: text(".err"))
   }
 
-  /// Calls `body` with a temporary folder, which is removed afterward.
+  /// Calls `body` with a temporary directory, which is removed afterward.
   static func within<Result>(_ body: (String) throws -> Result) throws -> Result {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    return try body(folder)
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    return try body(directory)
   }
 
   /// Makes an executable copy of a file. Another process writes it: if this one did, a child that another test is starting
@@ -81,9 +81,9 @@ struct Tool {
   }
 
   static func install(script: String, as path: String) throws {
-    try within { folder in
-      try Data(script.utf8).write(to: URL(fileURLWithPath: "\(folder)/script"))
-      try install("\(folder)/script", as: path)
+    try within { directory in
+      try Data(script.utf8).write(to: URL(fileURLWithPath: "\(directory)/script"))
+      try install("\(directory)/script", as: path)
     }
   }
 
@@ -91,13 +91,13 @@ struct Tool {
     try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
   }
 
-  /// Every file below a folder with its bytes, by path.
-  static func files(in folder: String) throws -> [String: Data] {
+  /// Every file below a directory with its bytes, by path.
+  static func files(in directory: String) throws -> [String: Data] {
     var files: [String: Data] = [:]
-    for path in try FileManager.default.subpathsOfDirectory(atPath: folder) {
-      var isFolder: ObjCBool = false
-      _ = FileManager.default.fileExists(atPath: "\(folder)/\(path)", isDirectory: &isFolder)
-      if !isFolder.boolValue { files[path] = FileManager.default.contents(atPath: "\(folder)/\(path)") }
+    for path in try FileManager.default.subpathsOfDirectory(atPath: directory) {
+      var isDirectory: ObjCBool = false
+      _ = FileManager.default.fileExists(atPath: "\(directory)/\(path)", isDirectory: &isDirectory)
+      if !isDirectory.boolValue { files[path] = FileManager.default.contents(atPath: "\(directory)/\(path)") }
     }
     return files
   }

@@ -23,8 +23,8 @@ struct VersionTests {
 
   @Test("Replaying a run from another version reports the versions, not nondeterminism")
   func replay() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let answer = try Tool.run("run", Tool.leaderCrash, "--out", folder, "--format", "json", "--quiet")
+    try Tool.within { (directory: String) throws -> Void in
+      let answer = try Tool.run("run", Tool.leaderCrash, "--out", directory, "--format", "json", "--quiet")
       let run = try #require(try Tool.object(answer.output)["artifacts"] as? String)
       let version = try #require(try Tool.object(answer.output)["version"] as? String)
       let tape = try String(contentsOfFile: "\(run)/tape.jsonl", encoding: .utf8)

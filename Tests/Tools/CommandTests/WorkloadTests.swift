@@ -4,32 +4,32 @@ import Testing
 /// One workload runs with several kinds of programs, and `check` gives the same verdict on its history.
 @Suite("Workloads and their clients")
 struct WorkloadTests {
-  private static func history(in folder: String) throws -> String {
-    "\(folder)/" + (try #require(try Tool.files(in: folder).keys.first { $0.contains("history.jsonl") }))
+  private static func history(in directory: String) throws -> String {
+    "\(directory)/" + (try #require(try Tool.files(in: directory).keys.first { $0.contains("history.jsonl") }))
   }
 
   /// One server whose disk acknowledges syncs without doing them, and which loses power after the last operation.
-  private static func runWithLoss(_ options: String..., in folder: String) throws -> Tool.Answer {
+  private static func runWithLoss(_ options: String..., in directory: String) throws -> Tool.Answer {
     let scenario = """
       {faultline: 1, name: lost, duration: 8s, cluster: {nodes: 1, program: raft-kv}, disks: {budget: unlimited},
       on_violation: continue, workload: {rate: 50/s, stop: 3s}, expect: [linearizable],
       faults: [{at: 2s, for: 2500ms, disk: {nodes: all, lost: 100%}}, {at: 4s, for: 1s, power: n1}]}
       """
-    try scenario.write(toFile: "\(folder)/s.yaml", atomically: true, encoding: .utf8)
-    return try Tool.run(["run", "s.yaml"] + options.flatMap { ["--set", $0] }, in: folder)
+    try scenario.write(toFile: "\(directory)/s.yaml", atomically: true, encoding: .utf8)
+    return try Tool.run(["run", "s.yaml"] + options.flatMap { ["--set", $0] }, in: directory)
   }
 
   @Test(
     "The counter of raft-kv is right under faults, unless a disk loses what it has synced",
     arguments: [false, true])
   func counter(loses: Bool) throws {
-    try Tool.within { (folder: String) throws -> Void in
+    try Tool.within { (directory: String) throws -> Void in
       let run =
         loses
-        ? try Self.runWithLoss("workload.type=counter", "workload.final_reads=7s", in: folder)
-        : try Tool.run("run", "\(Tool.root)/scenarios/workloads/counter.yaml", in: folder)
+        ? try Self.runWithLoss("workload.type=counter", "workload.final_reads=7s", in: directory)
+        : try Tool.run("run", "\(Tool.root)/scenarios/workloads/counter.yaml", in: directory)
       #expect(run.text.contains(loses ? "✗ linearizable" : "✓ linearizable"), "\(run.text)")
-      let check = try Tool.run("check", "--workload", "counter", try Self.history(in: folder))
+      let check = try Tool.run("check", "--workload", "counter", try Self.history(in: directory))
       #expect(check.status == (loses ? 1 : 0), "\(check.text)")
       #expect(check.text.contains("no-addition-is-lost") == loses)
     }
@@ -61,19 +61,19 @@ struct WorkloadTests {
 
   @Test("Only final reads show that a power failure after the last operation has lost writes")
   func finalReads() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      #expect(try Self.runWithLoss(in: folder).text.contains("? linearizable"))
-      #expect(try Self.runWithLoss("workload.final_reads=7s", in: folder).text.contains("✗ linearizable"))
-      let late = try Tool.run("run", Tool.leaderCrash, "--set", "workload.final_reads=19950ms", in: folder)
+    try Tool.within { (directory: String) throws -> Void in
+      #expect(try Self.runWithLoss(in: directory).text.contains("? linearizable"))
+      #expect(try Self.runWithLoss("workload.final_reads=7s", in: directory).text.contains("✗ linearizable"))
+      let late = try Tool.run("run", Tool.leaderCrash, "--set", "workload.final_reads=19950ms", in: directory)
       #expect(late.status == 2 && late.text.contains("final reads; make it longer"), "\(late.text)")
     }
   }
 
   @Test("A set of raft-kv is read at the end by default, which shows what a disk has lost")
   func set() throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let run = try Self.runWithLoss("workload.type=set-full", "expect=[safety]", in: folder)
-      let check = try Tool.run("check", "--model", "set-full", Self.history(in: folder))
+    try Tool.within { (directory: String) throws -> Void in
+      let run = try Self.runWithLoss("workload.type=set-full", "expect=[safety]", in: directory)
+      let check = try Tool.run("check", "--model", "set-full", Self.history(in: directory))
       #expect(run.status == 1 && check.status == 1 && check.text.contains("no-element-is-lost"), "\(check.text)")
     }
   }
@@ -82,8 +82,8 @@ struct WorkloadTests {
     "`check` takes the options of a bank for a bank, and refuses them for a counter",
     arguments: [["--total", "10"], ["--allow-negative-balances"]])
   func optionsOfABank(option: [String]) throws {
-    try Tool.within { (folder: String) throws -> Void in
-      let path = folder + "/history.edn"
+    try Tool.within { (directory: String) throws -> Void in
+      let path = directory + "/history.edn"
       let history = """
         {:process 0, :type :invoke, :f :read, :value nil}
         {:process 0, :type :ok, :f :read, :value {0 4, 1 6}}

@@ -1,34 +1,34 @@
 import Foundation
 
-/// A folder with a scenario of servers, in which a test gives several commands. It is removed with the object.
+/// A directory with a scenario of servers, in which a test gives several commands. It is removed with the object.
 final class Workspace {
-  let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+  let directory = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
 
   /// - Parameters:
   ///   - cluster: the keys of `cluster` besides `program`, without braces.
   ///   - keys: further lines of `run.yaml`.
   init(_ cluster: String, _ keys: String..., files: [String: String] = [:]) throws {
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     let lines = ["faultline: 1", "name: run", "duration: 10s", "expect: [safety]", "cluster: {program: server,"]
     let scenario = (lines + cluster.split(separator: "\n").map { "  \($0)" } + ["  }"] + keys).joined(
       separator: "\n")
     for (name, text) in files.merging(["run.yaml": scenario], uniquingKeysWith: { $1 }) {
-      try text.write(toFile: "\(folder)/\(name)", atomically: true, encoding: .utf8)
+      try text.write(toFile: "\(directory)/\(name)", atomically: true, encoding: .utf8)
     }
   }
 
-  deinit { try? FileManager.default.removeItem(atPath: folder) }
+  deinit { try? FileManager.default.removeItem(atPath: directory) }
 
-  func faultline(_ arguments: String...) throws -> Tool.Answer { try Tool.run(arguments, in: folder) }
+  func faultline(_ arguments: String...) throws -> Tool.Answer { try Tool.run(arguments, in: directory) }
 
   func run(_ settings: String...) throws -> Tool.Answer {
-    try? FileManager.default.removeItem(atPath: "\(folder)/results")
-    return try Tool.run(["run", "run.yaml", "--no-gzip"] + settings.flatMap { ["--set", $0] }, in: folder)
+    try? FileManager.default.removeItem(atPath: "\(directory)/results")
+    return try Tool.run(["run", "run.yaml", "--no-gzip"] + settings.flatMap { ["--set", $0] }, in: directory)
   }
 
   /// The text of the first file whose path ends so; empty if there is none.
   func file(_ name: String) throws -> String {
-    String(decoding: try Tool.files(in: folder).first { $0.key.hasSuffix(name) }?.value ?? Data(), as: UTF8.self)
+    String(decoding: try Tool.files(in: directory).first { $0.key.hasSuffix(name) }?.value ?? Data(), as: UTF8.self)
   }
 
   /// The lines of the last run's output that have this text, as `1.0 n1 text`, with the time in tenths of a second.

@@ -9,8 +9,8 @@ struct DocumentTests {
     try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
   }
 
-  private static func pages(in folder: String) throws -> [String] {
-    try FileManager.default.contentsOfDirectory(atPath: "\(root.path)/\(folder)").filter { $0.hasSuffix(".md") }
+  private static func pages(in directory: String) throws -> [String] {
+    try FileManager.default.contentsOfDirectory(atPath: "\(root.path)/\(directory)").filter { $0.hasSuffix(".md") }
   }
 
   @Test("The README is short, and the index of the documentation names every page")
@@ -23,11 +23,11 @@ struct DocumentTests {
 
   @Test("Every link between documents leads to a file")
   func links() throws {
-    let pages = try ["docs", "results"].flatMap { folder in try Self.pages(in: folder).map { (folder, $0) } }
-    for (folder, page) in pages + [(".", "README.md")] {
-      for link in try Self.text("\(folder)/\(page)").matches(of: /\]\(([\w.\/-]+)[#)]/) {
+    let pages = try ["docs", "results"].flatMap { directory in try Self.pages(in: directory).map { (directory, $0) } }
+    for (directory, page) in pages + [(".", "README.md")] {
+      for link in try Self.text("\(directory)/\(page)").matches(of: /\]\(([\w.\/-]+)[#)]/) {
         #expect(
-          FileManager.default.fileExists(atPath: "\(Self.root.path)/\(folder)/\(link.1)"), "\(page): \(link.1)")
+          FileManager.default.fileExists(atPath: "\(Self.root.path)/\(directory)/\(link.1)"), "\(page): \(link.1)")
       }
     }
   }
@@ -37,11 +37,11 @@ struct DocumentTests {
     arguments: [("your-own-nodes", 4), ("replication", 3), ("workloads", 1), ("policies", 1)])
   func swiftCode(name: String, least: Int) throws {
     let page = try String(contentsOf: Self.root.appendingPathComponent("docs/\(name).md"), encoding: .utf8)
-    let folders = ["Tests/Library/FaultlineTests", "Examples"].map { Self.root.appendingPathComponent($0) }
-    let code = try folders.flatMap { folder in
-      try FileManager.default.subpathsOfDirectory(atPath: folder.path)
+    let directories = ["Tests/Library/FaultlineTests", "Examples"].map { Self.root.appendingPathComponent($0) }
+    let code = try directories.flatMap { directory in
+      try FileManager.default.subpathsOfDirectory(atPath: directory.path)
         .filter { $0.hasSuffix(".swift") && !$0.contains(".build/") }
-        .map { try String(contentsOf: folder.appendingPathComponent($0), encoding: .utf8) }
+        .map { try String(contentsOf: directory.appendingPathComponent($0), encoding: .utf8) }
     }
     let blocks = page.replacingOccurrences(of: "/path/to/faultline", with: "../..").components(
       separatedBy: "```swift\n"
@@ -52,7 +52,7 @@ struct DocumentTests {
 
   @Test("The client that the documentation shows is the one that a scenario runs")
   func client() throws {
-    #expect(try Self.text("docs/clients.md").contains(Self.text("scenarios/servers/workloads/lists.py")))
+    #expect(try Self.text("docs/how-to/clients.md").contains(Self.text("scenarios/servers/workloads/lists.py")))
   }
 
   @Test(

@@ -7,15 +7,15 @@ struct HouseTests {
   static let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent("Sources")
 
-  /// The folders of `Sources`, from the lowest one on.
+  /// The directories of `Sources`, from the lowest one on.
   static let floors = [
     "Base", "Protocols", "Workloads", "World", "Programs", "Experiments", "Live", "Library", "Tools",
   ]
 
   /// All modules, such as `Protocols/Raft`.
   static let modules = floors.flatMap { floor in
-    let folder = sources.appendingPathComponent(floor).path
-    return ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted().map { "\(floor)/\($0)" }
+    let directory = sources.appendingPathComponent(floor).path
+    return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).sorted().map { "\(floor)/\($0)" }
   }
 
   /// The modules that a simulation runs, except those that need the operating system.
@@ -26,9 +26,9 @@ struct HouseTests {
   static func floor(of module: String) -> String { String(module.prefix { $0 != "/" }) }
 
   static func files(of module: String) throws -> [(name: String, lines: [String])] {
-    let folder = sources.appendingPathComponent(module)
-    return try FileManager.default.subpathsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".swift") }.map {
-      let text = try String(contentsOf: folder.appendingPathComponent($0), encoding: .utf8)
+    let directory = sources.appendingPathComponent(module)
+    return try FileManager.default.subpathsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(".swift") }.map {
+      let text = try String(contentsOf: directory.appendingPathComponent($0), encoding: .utf8)
       return ("\(module)/\($0)", text.components(separatedBy: "\n"))
     }
   }
@@ -46,10 +46,10 @@ struct HouseTests {
 
   /// The name under which a module is imported.
   private static func name(of module: String) -> String {
-    let folder = module.split(separator: "/")[1]
-    if folder.contains(/^C[A-Z][a-z]/) { return "CFaultline\(folder.dropFirst())" }
-    if floor(of: module) == "Programs" { return "Faultline\(folder)Program" }
-    return folder == "Faultline" ? "Faultline" : "Faultline\(folder)"
+    let directory = module.split(separator: "/")[1]
+    if directory.contains(/^C[A-Z][a-z]/) { return "CFaultline\(directory.dropFirst())" }
+    if floor(of: module) == "Programs" { return "Faultline\(directory)Program" }
+    return directory == "Faultline" ? "Faultline" : "Faultline\(directory)"
   }
 
   private static func closure(of start: String, _ edges: [String: Set<String>]) -> Set<String> {
@@ -59,7 +59,7 @@ struct HouseTests {
   }
 
   private static func architecture() throws -> String {
-    let page = sources.deletingLastPathComponent().appendingPathComponent("docs/architecture.md")
+    let page = sources.deletingLastPathComponent().appendingPathComponent("docs/internals/architecture.md")
     return try String(contentsOf: page, encoding: .utf8)
   }
 
@@ -113,7 +113,7 @@ struct HouseTests {
       let indirect = below[floor]!.flatMap { Self.closure(of: $0, below) }
       for other in below[floor]!.subtracting(indirect).sorted() { picture += "  \(floor) --> \(other)\n" }
     }
-    #expect(try Self.architecture().contains(picture + "```"), "docs/architecture.md should have:\n\(picture)")
+    #expect(try Self.architecture().contains(picture + "```"), "docs/internals/architecture.md should have:\n\(picture)")
   }
 
   @Test("Code below the experiments uses no real time, randomness, concurrency or Foundation", arguments: pure)
@@ -167,13 +167,14 @@ struct HouseTests {
     let places = map.matches(of: /`\w+\.(\w+)` in `([\w\/+]+\.swift)`/)
     #expect(places.count > 7)
     for place in places {
-      let (member, file) = (place.output.1, place.output.2)
+      let member = place.output.1
+      let file = place.output.2
       let text = try String(contentsOf: Self.sources.appendingPathComponent("\(file)"), encoding: .utf8)
       #expect(text.contains("func \(member)(") || text.contains("var \(member):"), "\(member) in \(file)")
     }
   }
 
-  @Test("Each file and folder of the sources that the map names exists")
+  @Test("Each file and directory of the sources that the map names exists")
   func paths() throws {
     let paths = try Self.architecture().matches(of: /`([A-Z]\w+\/[\w\/+.]+)`/).map { String($0.1) }
     #expect(paths.count > 40)

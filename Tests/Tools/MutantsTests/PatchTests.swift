@@ -7,28 +7,28 @@ enum Package {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().path
 
-  static let folder = "\(root)/Tests/Mutants"
+  static let directory = "\(root)/Tests/Mutants"
 
   /// Raft defects that other implementations have had.
-  static let ids = patches(in: folder)
+  static let ids = patches(in: directory)
 
   /// Defects that this package has had, and known defects of replicated data types and control loops. Each has a
   /// regression scenario, and none is in the published results.
   static let others = ["mended", "crdt", "mesh"].flatMap { kind in
-    patches(in: "\(folder)/\(kind)").map { (kind, $0) }
+    patches(in: "\(directory)/\(kind)").map { (kind, $0) }
   }
 
   /// Defects that tests catch, and no scenario.
-  static let tested = patches(in: "\(folder)/tested")
+  static let tested = patches(in: "\(directory)/tested")
 
-  private static func patches(in folder: String) -> [String] {
-    ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [])
+  private static func patches(in directory: String) -> [String] {
+    ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
       .filter { $0.hasSuffix(".patch") }.map { String($0.dropLast(".patch".count)) }.sorted()
   }
 
   static func read(_ id: String) throws -> Mutant {
     let kind = others.first { $0.1 == id }.map { "/\($0.0)" } ?? (tested.contains(id) ? "/tested" : "")
-    return try #require(try MutantFolder.read("\(folder)\(kind)", only: [id]).first)
+    return try #require(try MutantDirectory.read("\(directory)\(kind)", only: [id]).first)
   }
 }
 
@@ -57,7 +57,8 @@ struct OwnMutantTests {
     #expect(mutants.count >= 25)
     let sources = try WorkTree(home: Package.root).sources()
     for mutant in mutants {
-      var (file, changed) = ([Substring](), 0)
+      var file = [Substring]()
+      var changed = 0
       // The next line of the file that the patch names.
       var next = 0
       for line in mutant.text.split(separator: "\n", omittingEmptySubsequences: false).drop(while: {
@@ -81,7 +82,7 @@ struct OwnMutantTests {
 
   @Test("Every known defect is either planted as a mutant or explained in the README")
   func table() throws {
-    let text = try String(contentsOfFile: "\(Package.folder)/README.md", encoding: .utf8)
+    let text = try String(contentsOfFile: "\(Package.directory)/README.md", encoding: .utf8)
     let rows = text.split(separator: "\n").filter { $0.hasPrefix("| D") }.map { $0.split(separator: " ")[1] }
     let known = (1...34).map { "D" + ($0 < 10 ? "0\($0)" : "\($0)") } + ["D44", "D45", "D46"]
     for id in known {

@@ -6,14 +6,14 @@ import Testing
 
 @Suite("Regression scenarios for mutants")
 struct RegressionTests {
-  static let folder = "\(Package.root)/scenarios/regressions"
+  static let directory = "\(Package.root)/scenarios/regressions"
 
-  static let files = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [])
+  static let files = ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
     .filter { $0.hasSuffix(".yaml") }.sorted()
 
   @Test("Every regression is named after an existing mutant and the checker that fails", arguments: files)
   func named(file: String) throws {
-    let regression = try #require(Regression(path: "\(Self.folder)/\(file)"))
+    let regression = try #require(Regression(path: "\(Self.directory)/\(file)"))
     let text = try String(contentsOfFile: regression.path, encoding: .utf8)
     let sentence = try Package.read(regression.mutant).sentence
     #expect(text.hasPrefix("# \(regression.mutant): \(sentence)\n"))
@@ -37,7 +37,7 @@ struct RegressionTests {
   @Test("No regression has a repeating fault, whose times would depend on the seed")
   func settled() throws {
     for file in Self.files {
-      let text = try String(contentsOfFile: "\(Self.folder)/\(file)", encoding: .utf8)
+      let text = try String(contentsOfFile: "\(Self.directory)/\(file)", encoding: .utf8)
       #expect(!text.contains("every:"), "\(file)")
     }
   }
@@ -62,7 +62,7 @@ struct RegressionTests {
   func refused(path: String) { #expect(Regression(path: path) == nil) }
 
   /// A shell script in place of the simulator. It reports the given verdict for every seed.
-  private func program(_ folder: URL, _ name: String, _ verdict: String, checker: String = "") throws -> String {
+  private func program(_ directory: URL, _ name: String, _ verdict: String, checker: String = "") throws -> String {
     let violation = checker.isEmpty ? "" : "{\\\"invariant\\\":\\\"\(checker)\\\",\\\"detail\\\":\\\"d\\\"}"
     let script = """
       #!/bin/sh
@@ -72,7 +72,7 @@ struct RegressionTests {
         first=$((first + 1))
       done
       """
-    let file = folder.appendingPathComponent(name).path
+    let file = directory.appendingPathComponent(name).path
     try Data(script.utf8).write(to: URL(fileURLWithPath: file + ".txt"))
     // Another process writes the executable file. If this one did, a child that another test is starting would hold the file
     // open for a moment, and running it would fail with "Text file busy".
@@ -82,16 +82,16 @@ struct RegressionTests {
 
   @Test("A regression is valid only if the mutant fails its checker and the original passes")
   func complaints() throws {
-    let folder = FileManager.default.temporaryDirectory.appendingPathComponent("regressions-\(UUID().uuidString)")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let broken = try program(folder, "broken", "violation", checker: "log-matching")
-    let sound = try program(folder, "sound", "pass")
-    let idle = try program(folder, "idle", "inconclusive")
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent("regressions-\(UUID().uuidString)")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let broken = try program(directory, "broken", "violation", checker: "log-matching")
+    let sound = try program(directory, "sound", "pass")
+    let idle = try program(directory, "idle", "inconclusive")
     let matching = try #require(Regression(path: "D02-log-matching-1.yaml"))
     func complaint(_ regression: Regression, _ mutant: String, _ core: String) throws -> String? {
       try regression.complaint(
-        mutant, core: core, firstSeed: 3, log: folder.appendingPathComponent("log").path, isInterrupted: { false })
+        mutant, core: core, firstSeed: 3, log: directory.appendingPathComponent("log").path, isInterrupted: { false })
     }
     #expect(try complaint(matching, broken, sound) == nil)
     #expect(try complaint(matching, sound, sound)?.contains("D02 passes it with seed 3") == true)

@@ -42,7 +42,8 @@ struct ElectionTests {
     let stable = try elections("wide-area-election", 1...300)
     var later = 0
     for (first, stable) in zip(first, stable) {
-      let (first, stable) = (try #require(first), try #require(stable))
+      let first = try #require(first)
+      let stable = try #require(stable)
       #expect(stable.duration >= first.duration && stable.terms >= first.terms)
       if stable.duration > first.duration { later += 1 }
     }
@@ -84,7 +85,8 @@ struct ElectionTests {
         ("cluster.raft.pre_vote", "true"), ("cluster.raft.backoff", backoff))
       return Double(elections.reduce(0) { $0 + ($1?.terms ?? 0) }) / Double(elections.count)
     }
-    let (patient, plain) = (try terms("true"), try terms("false"))
+    let patient = try terms("true")
+    let plain = try terms("false")
     #expect(patient * 1.5 < plain, "\(patient), \(plain)")
   }
 

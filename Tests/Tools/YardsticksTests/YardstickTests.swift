@@ -113,7 +113,7 @@ struct YardstickTests {
     #expect(found?.message == "the scenario is of the program 'gossip'; expected 'raft-kv', or a yardstick")
   }
 
-  @Test("Scenario paths are relative to the yardstick's folder, however its own path is written")
+  @Test("Scenario paths are relative to the yardstick's directory, however its own path is written")
   func paths() throws {
     let direct = try YardstickReader.read(path: "\(Shelf.root)/yardsticks/split-votes.yaml")
     let around = try YardstickReader.read(path: "\(Shelf.root)/./docs/../yardsticks/./split-votes.yaml")
@@ -206,7 +206,8 @@ struct YardstickTests {
   @Test("A safety violation in one range of seeds fails the case, and the page shows it")
   func safety() throws {
     var yardstick = try YardstickReader.read(path: "\(Shelf.root)/yardsticks/refloated-elections.yaml")
-    (yardstick.cases, yardstick.orders) = ([yardstick.cases[0]], [])
+    yardstick.cases = [yardstick.cases[0]]
+    yardstick.orders = []
     let whole = try Shelf.series(yardstick.cases[0].scenario, 200)
     var broken = whole
     broken.violated = [203]

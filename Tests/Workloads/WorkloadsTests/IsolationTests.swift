@@ -16,7 +16,8 @@ struct IsolationTests {
       let words = line.split(separator: " ")
       let type = ["fail", "info"].contains(words[0]) ? words[0] : "ok"
       let steps = words.dropFirst(type == "ok" ? 0 : 1).map { word in
-        let (key, digits) = (word.dropFirst().prefix(1), word.dropFirst(2).map(String.init).joined(separator: " "))
+        let key = word.dropFirst().prefix(1)
+        let digits = word.dropFirst(2).map(String.init).joined(separator: " ")
         let value = digits.isEmpty ? "nil" : word.first == "r" && lines.contains(/\ba/) ? "[\(digits)]" : digits
         return "[:\(word.first == "a" ? "append" : word.prefix(1)) :\(key) \(value)]"
       }
@@ -74,7 +75,8 @@ struct IsolationTests {
     #endif
     for seed in UInt64(part * size)..<UInt64((part + 1) * size) {
       let small = SmallTransactions(seed: seed, hasLists: hasLists)
-      let (isolation, models) = (Isolation(try Self.transactions(small.text)), small.models)
+      let isolation = Isolation(try Self.transactions(small.text))
+      let models = small.models
       for (place, model) in IsolationModel.all.enumerated() {
         let isAccused = isolation.anomalies.contains { model.forbids($0.anomaly) }
         if isAccused { counts[place].violated += 1 } else if models.contains(model) { counts[place].held += 1 }

@@ -261,7 +261,8 @@ struct LinearizabilityExplanationTests {
     var dice = Dice(seed: 78)
     for _ in 0..<500 {
       let small = SmallHistory.random(.kv, &dice)
-      let (once, again) = (small.history(), small.history { "z\(9 - $0)" })
+      let once = small.history()
+      let again = small.history { "z\(9 - $0)" }
       #expect(
         LinearizabilityTests.isLinearizable(once, .kv) == LinearizabilityTests.isLinearizable(again, .kv))
     }

@@ -86,7 +86,8 @@ struct SmallHistory {
   }
 
   private func precedes(_ first: Int, _ second: Int) -> Bool {
-    let (a, b) = (operations[first], operations[second])
+    let a = operations[first]
+    let b = operations[second]
     guard a.outcome != .unknown else { return false }
     return a.end < b.call || (a.end == b.call && a.process == b.process && first < second)
   }

@@ -36,7 +36,8 @@ struct SmallTransactions {
     var names = [0, 1, 2]
     for index in 0..<[2, 3, 3, 4, 4, 4, 4, 5][draw(8)] {
       let steps = (0...draw(3)).map { Step(key: draw(2), written: draw(2) == 0 ? 10 * index + $0 : nil) }
-      let (client, type) = (draw(3), draw(12) == 0 ? "fail" : draw(10) == 0 ? "info" : "ok")
+      let client = draw(3)
+      let type = draw(12) == 0 ? "fail" : draw(10) == 0 ? "info" : "ok"
       let call = max(free[client], draw(3) == 0 ? 0 : 8 * (index + draw(2))) / 16 * 16 + 16 + 2 * index
       free[client] = call + 16 * draw(3) + 1
       transactions.append(
@@ -96,7 +97,8 @@ struct SmallTransactions {
     let committed = transactions.indices.filter { index in
       transactions[index].type == "ok" || transactions[index].type == "info" && seen.contains { $0 / 10 == index }
     }
-    var (open, found) = (IsolationModel.all, Set<IsolationModel>())
+    var open = IsolationModel.all
+    var found = Set<IsolationModel>()
     for order in Self.permutations(committed) where !open.isEmpty {
       let execution = Execution(self, order)
       guard execution.ordersWrites(seen) else { continue }

@@ -5,7 +5,7 @@ import FaultlineSystem
 import Foundation
 import Testing
 
-/// A program in C that does what it is told, line by line, in a folder of its own.
+/// A program in C that does what it is told, line by line, in a directory of its own.
 private final class Tool {
   static let path: String? = {
     let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
@@ -19,8 +19,8 @@ private final class Tool {
     return compiler.terminationStatus == 0 ? path : nil
   }()
 
-  let run = RunFolder()
-  let folder: NodeFolder
+  let run = RunDirectory()
+  let directory: NodeDirectory
   let disk: HostedDisk
   /// The syncs that wait.
   var syncs: [WriteToken] = []
@@ -33,13 +33,13 @@ private final class Tool {
   /// - Parameter patience: after how many seconds the process counts as hanging.
   init(seed: UInt64 = 1, shufflesThreads: Bool = false, patience: Int = 1) throws {
     command = .init([try #require(Self.path)], shufflesThreads: shufflesThreads)
-    folder = run.folder(for: "n1")
+    directory = run.directory(for: "n1")
     var limits = MachineLimits()
     limits.patience = patience
     let observer = MachineObserver()
-    disk = HostedDisk(folder, model: FileSystem(.ext4))
+    disk = HostedDisk(directory, model: FileSystem(.ext4))
     observer.disk = disk
-    machine = try VirtualMachine(folder: folder.path, limits: limits, observer)
+    machine = try VirtualMachine(directory: directory.path, limits: limits, observer)
     process = try machine.start(command, seed: seed, hasInput: true, mergesOutput: false)
   }
 
@@ -262,7 +262,7 @@ struct HostedProcessTests {
   @Test("A file that cannot be executed is an error that names it")
   func noProgram() {
     #expect {
-      try VirtualMachine(folder: "/tmp").start(.init(["/nowhere"]), seed: 1, hasInput: true, mergesOutput: false)
+      try VirtualMachine(directory: "/tmp").start(.init(["/nowhere"]), seed: 1, hasInput: true, mergesOutput: false)
     } throws: {
       "\($0)" == "cannot start '/nowhere': No such file or directory"
     }
@@ -273,9 +273,9 @@ struct HostedProcessTests {
 struct RealTimeProcessTests {
   @Test("A process answers, and its children end with it")
   func children() throws {
-    let run = RunFolder()
+    let run = RunDirectory()
     let marker = "31\(Int.random(in: 100_000...999_999))"
-    let machine = RealTimeMachine(folder: run.folder(for: "n1").path, since: .init())
+    let machine = RealTimeMachine(directory: run.directory(for: "n1").path, since: .init())
     let command = ProcessCommand(["/bin/sh", "-c", "sleep \(marker) & read line; echo got $line; wait"])
     var process: (any HostedProcess)? = try machine.start(command, seed: 1, hasInput: true, mergesOutput: false)
     process?.write(Array("hello".utf8))

@@ -71,7 +71,8 @@ struct HealingTests {
     lossy.drop = .one
     let stage = Self.stage([Self.fault(.link(from: .all, to: .all, lossy))])
     let core = try #require(stage.simulation.healedCore)
-    let (inside, outside) = (core[0], try #require((0..<5).first { !core.contains($0) }))
+    let inside = core[0]
+    let outside = try #require((0..<5).first { !core.contains($0) })
     #expect(stage.simulation.connects(core[0], core[1]) && !stage.simulation.connects(inside, outside))
     #expect(stage.simulation.faults(from: outside, to: inside).map(\.fault) == [0])
     #expect(Self.heard(stage).contains([core[1], core[0]]) && !Self.heard(stage).contains([outside, inside]))

@@ -142,7 +142,8 @@ struct LinkTests {
       stage.run(for: .seconds(1))
       return (stage.simulation.digest, stage[1].numbers)
     }
-    let (typed, encoded) = (digest(encodes: false), digest(encodes: true))
+    let typed = digest(encodes: false)
+    let encoded = digest(encodes: true)
     #expect(typed.0 == encoded.0)
     #expect(typed.1 == encoded.1)
   }

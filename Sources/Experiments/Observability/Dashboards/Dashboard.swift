@@ -106,7 +106,8 @@ struct Dashboard {
   }
 
   private static var comparison: Dashboard {
-    let (query, runs) = (Panel.cluster, ["scenario", "run"])
+    let query = Panel.cluster
+    let runs = ["scenario", "run"]
     return Dashboard(
       name: "comparison", title: "Comparison of runs", compares: true, showsTraces: false,
       panels: [

@@ -2,24 +2,24 @@ import FaultlineLanguage
 
 /// The files that `faultline dashboards` writes for Grafana, Prometheus and Alertmanager.
 package enum MonitoringFiles {
-  /// - Parameter folder: the absolute path of the folder that they are written to.
-  package static func all(in folder: String) -> [(path: String, text: String)] {
+  /// - Parameter directory: the absolute path of the directory that they are written to.
+  package static func all(in directory: String) -> [(path: String, text: String)] {
     Dashboard.all.map { ("dashboards/\($0.name).json", $0.json.json() + "\n") } + [
-      ("provisioning/dashboards/faultline.yml", provider(folder)),
+      ("provisioning/dashboards/faultline.yml", provider(directory)),
       ("provisioning/datasources/faultline.yml", dataSources),
       ("prometheus.yml", prometheus), ("rules.yml", IncludedAlert.rules), ("rules_test.yml", IncludedAlert.tests),
       ("alertmanager.yml", alertmanager),
     ]
   }
 
-  private static func provider(_ folder: String) -> String {
+  private static func provider(_ directory: String) -> String {
     """
     apiVersion: 1
     providers:
       - name: Faultline
-        folder: Faultline
+        directory: Faultline
         type: file
-        options: {path: \(Spelling.quoted(folder + "/dashboards"))}
+        options: {path: \(Spelling.quoted(directory + "/dashboards"))}
 
     """
   }

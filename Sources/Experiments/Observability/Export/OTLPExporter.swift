@@ -80,7 +80,8 @@ package struct OTLPExporter: Sendable {
   }
 
   private func post(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> Attempt {
-    let (url, message) = ("\(endpoint)/v1/\(signal.rawValue)", signal == .traces ? OTLPMessage.traces : .metrics)
+    let url = "\(endpoint)/v1/\(signal.rawValue)"
+    let message = signal == .traces ? OTLPMessage.traces : .metrics
     let plain = usesProtobuf ? message.encode(Value(line: String(decoding: json, as: UTF8.self)) ?? .null) : json
     let curl = try ExternalTool("curl", advice: "install it to send OTLP", isInterrupted: isInterrupted)
     let body = compresses ? Gzip.compressed(plain) : plain
@@ -92,14 +93,14 @@ package struct OTLPExporter: Sendable {
     let lines = Dictionary((own + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
     }.joined()
-    let (exit, output, answer) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { folder in
+    let (exit, output, answer) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { directory in
       [
-        "--disable", "--silent", "--show-error", "--dump-header", "-", "--output", "\(folder)/result",
+        "--disable", "--silent", "--show-error", "--dump-header", "-", "--output", "\(directory)/result",
         "--suppress-connect-headers", "--globoff",
         "--compressed",
         "--user-agent", "faultline", "--max-time", "\(timeout.seconds)", "--max-filesize", "4M", "--write-out",
         "\n",
-        "--header", "@\(folder)/headers", "--data-binary", "@\(folder)/body", "--url", url,
+        "--header", "@\(directory)/headers", "--data-binary", "@\(directory)/body", "--url", url,
       ]
     }
     guard exit != 0 else { return read(head: output, body: answer) }

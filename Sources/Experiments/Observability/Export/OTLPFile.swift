@@ -31,10 +31,10 @@ package struct OTLPFile {
   package var items: Int { lines.reduce(0) { $0 + $1.items } }
 
   /// - Throws: if the file is missing, or if a line is not as a run writes it.
-  package init(_ signal: Signal, of folder: String) throws {
+  package init(_ signal: Signal, of directory: String) throws {
     struct Object: Decodable {}
     self.signal = signal
-    let (path, bytes) = try RunFolder.file(signal.file, of: folder)
+    let (path, bytes) = try RunDirectory.file(signal.file, of: directory)
     for (number, line) in bytes.split(separator: UInt8(ascii: "\n")).enumerated() {
       let times = Self.times(in: line)
       guard line.starts(with: signal.opening), line.suffix(2).elementsEqual(Self.closing),
@@ -86,7 +86,8 @@ package struct OTLPFile {
   /// The positions after each occurrence of the end of a key. No text contains one, since its quotation marks are escaped.
   private static func ends(of key: String, in line: ArraySlice<UInt8>) -> [Int] {
     let key = Array(key.utf8)
-    let (first, second) = (key[0], key[1])
+    let first = key[0]
+    let second = key[1]
     return line.indices.dropLast().filter {
       line[$0] == first && line[$0 + 1] == second && line[$0...].starts(with: key)
     }

@@ -184,7 +184,8 @@ package struct RehearsalReport: Encodable {
   }
 
   private static func share(_ share: Estimate) -> String {
-    let (low, high) = (((share.low ?? 0) * 100).rounded(.down), ((share.high ?? 1) * 100).rounded(.up))
+    let low = ((share.low ?? 0) * 100).rounded(.down)
+    let high = ((share.high ?? 1) * 100).rounded(.up)
     return "\(HumanFormat.percent(share.value * 100)) (\(Int(low))–\(Int(high)))"
   }
 

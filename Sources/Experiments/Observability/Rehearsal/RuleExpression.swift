@@ -32,9 +32,11 @@ package struct RuleExpression: Sendable {
       tokens.removeFirst(taken.count)
       return Array(taken)
     }
-    var (parts, longest) = ([String](), Nanoseconds.zero)
+    var parts = [String]()
+    var longest = Nanoseconds.zero
     while var part = tokens.popFirst() {
-      let (word, next) = (part.lowercased(), tokens.first?.lowercased() ?? "")
+      let word = part.lowercased()
+      let next = tokens.first?.lowercased() ?? ""
       let isName = part.drop { $0 == ":" }.first.map { $0.isLetter || $0 == "_" } ?? false
       let isMetric = isName && !Self.keywords.contains(word) && !["(", "by", "without"].contains(next)
       if Self.labelLists.contains(word), next == "(" {

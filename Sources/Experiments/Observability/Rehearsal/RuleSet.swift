@@ -73,7 +73,8 @@ package struct RuleSet: Sendable {
 
   /// The name of an alert, with its severity or its line if others have the same name.
   func title(of index: Int) -> String {
-    let (rule, namesakes) = (rules[index], rules.filter { $0.name == rules[index].name })
+    let rule = rules[index]
+    let namesakes = rules.filter { $0.name == rules[index].name }
     guard namesakes.count > 1 else { return rule.name }
     let isUnique = namesakes.count { $0.labels["severity"] == rule.labels["severity"] } == 1
     return "\(rule.name) (\((isUnique ? rule.labels["severity"] : nil) ?? "line \(rule.line)"))"
@@ -81,7 +82,8 @@ package struct RuleSet: Sendable {
 
   /// A rule, followed by those whose results it reads, directly or not.
   func closure(of index: Int) -> [Rule] {
-    var (found, next) = ([index], 0)
+    var found = [index]
+    var next = 0
     while next < found.count {
       for selector in rules[found[next]].expression.selectors {
         found += rules.indices.filter { !found.contains($0) && rules[$0].isRead(by: selector) }

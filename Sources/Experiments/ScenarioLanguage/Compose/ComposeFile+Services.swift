@@ -188,17 +188,17 @@ extension ComposeFile {
         volumes.append(Tree(parts.joined(separator: ":"), at: volume.value.place))
       }
     }
-    for (kind, folder) in [("configs", "/"), ("secrets", "/run/secrets/")] {
+    for (kind, directory) in [("configs", "/"), ("secrets", "/run/secrets/")] {
       for use in service.field.given(kind)?.elements ?? [] {
         ignore(keysOf: use, kind + ".", besides: ["source", "target"], in: service.name)
         let name = try (use.inner("source") ?? use).text("a name")
         guard let file = top(kind)?.inner(name)?.inner("file") else {
           throw use.error("expected \(kind).\(name).file, because only files can be \(kind) here")
         }
-        let source = absolutePath(try file.text("a path"), in: file.value.place.folder)
+        let source = absolutePath(try file.text("a path"), in: file.value.place.directory)
         if kind == "secrets" { variables.secretFiles.insert(source) }
         let target = try use.inner("target")?.text("a path") ?? name
-        volumes.append(Tree("\(source):\(target.hasPrefix("/") ? "" : folder)\(target):ro", at: use.value.place))
+        volumes.append(Tree("\(source):\(target.hasPrefix("/") ? "" : directory)\(target):ro", at: use.value.place))
       }
     }
     keys["volumes"] = Tree(place: service.field.value.place, content: .list(volumes))

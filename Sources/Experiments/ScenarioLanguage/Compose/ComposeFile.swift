@@ -21,7 +21,7 @@ struct ComposeFile {
   private var ignored: [String: [String]] = [:]
 
   init(_ file: Tree) throws(ScenarioError) {
-    if case let environment = file.place.folder + ".env", CommandWords.exists(environment),
+    if case let environment = file.place.directory + ".env", CommandWords.exists(environment),
       !CommandWords.exists(environment + "/.")
     {
       try variables.add(
@@ -50,8 +50,8 @@ struct ComposeFile {
   }
 
   var project: String {
-    let folder = absolutePath(".", in: tree.place.folder).split(separator: "/").last?.lowercased()
-    return variables.values["COMPOSE_PROJECT_NAME"] ?? (try? top("name")?.text("")) ?? folder ?? ""
+    let directory = absolutePath(".", in: tree.place.directory).split(separator: "/").last?.lowercased()
+    return variables.values["COMPOSE_PROJECT_NAME"] ?? (try? top("name")?.text("")) ?? directory ?? ""
   }
 
   private mutating func readServices(_ all: Field) throws(ScenarioError) {
@@ -139,9 +139,10 @@ struct ComposeFile {
     return field.value
   }
 
-  /// - Parameter folder: the directory that clients see as `/scenario`.
-  mutating func scenario(with additions: Tree, folder: Tree) throws(ScenarioError) -> Tree {
-    let (place, images) = (tree.place, additions.whole.inner("images"))
+  /// - Parameter directory: the directory that clients see as `/scenario`.
+  mutating func scenario(with additions: Tree, directory: Tree) throws(ScenarioError) -> Tree {
+    let place = tree.place
+    let images = additions.whole.inner("images")
     if let images {
       let names = services.map(\.name) + services.compactMap { try? $0.field.inner("image")?.text("") }
       _ = try FieldReader(images.value, name: "images", keys: Set(names).sorted())
@@ -153,7 +154,7 @@ struct ComposeFile {
         nodes.append(Tree(["name": Tree(node, at: server.place), "server": server], at: server.place))
       }
     }
-    var shared = ["folder": folder, "notes": Tree(notes, at: place)]
+    var shared = ["folder": directory, "notes": Tree(notes, at: place)]
     shared["client"] = additions.whole.inner("client")?.value
     let cluster = [
       "program": Tree("server", at: place), "server": Tree(shared, at: place),

@@ -141,7 +141,8 @@ struct ComposeVariables {
   private mutating func expand(_ text: Substring, at place: Place, conceals: Bool = false, depth: Int = 0)
     throws(ScenarioError) -> String
   {
-    var (result, rest) = ("", text)
+    var result = ""
+    var rest = text
     while let dollar = rest.firstIndex(of: "$") {
       result += rest[..<dollar]
       rest = rest[dollar...].dropFirst()
@@ -174,7 +175,8 @@ struct ComposeVariables {
   {
     let name = String(Self.name(in: body))
     guard !name.isEmpty else { throw Self.malformed("${\(body)}", at: place) }
-    let (value, modifier) = (values[name], body.dropFirst(name.count))
+    let value = values[name]
+    let modifier = body.dropFirst(name.count)
     let isMissing = value == nil || modifier.first == ":" && value == ""
     let operation = modifier.trimmingPrefix(":")
     switch (operation.first, isMissing) {

@@ -15,8 +15,9 @@ extension Tree {
     key: String, value: String
   )] {
     guard isCompose || whole.inner("compose") != nil else { return settings }
-    var (file, own) = (self, Tree([:], at: place))
-    var folder = Tree(".", at: place)
+    var file = self
+    var own = Tree([:], at: place)
+    var directory = Tree(".", at: place)
     if !isCompose, let named = whole.inner("compose") {
       let field = Field(name: "compose", keyPlace: named.keyPlace, value: named.value)
       let path = try field.inputPath("the path of a Compose file")
@@ -27,7 +28,7 @@ extension Tree {
       (file, own) = (read, without("compose"))
       // The scenario's directory may be the user's home, so it is only granted if the user's own commands need it.
       let usesDirectory = Spelling.flow(own).contains(/[^\w.]\/scenario(?![\w.-])/)
-      folder = Tree(".", at: usesDirectory ? named.value.place : read.place)
+      directory = Tree(".", at: usesDirectory ? named.value.place : read.place)
     }
     // The defaults of the other keys depend on these. A setting that also has another key keeps its position.
     func isEarly(_ key: String) -> Bool {
@@ -39,7 +40,7 @@ extension Tree {
     var additions = try compose.additions()
     additions.merge(own)
     for (key, value) in settings where isEarly(key) { try additions.set(key, to: value) }
-    self = try compose.scenario(with: additions, folder: folder)
+    self = try compose.scenario(with: additions, directory: directory)
     return settings.filter { !isEarly($0.key) }
   }
 

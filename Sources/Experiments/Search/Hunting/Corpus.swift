@@ -44,7 +44,10 @@ package struct Corpus {
     var entries: [Site.Kind: [Entry]] = [:]
     var positions: [UInt64: (kind: Site.Kind, index: Int)] = [:]
     var timeouts: [Nanoseconds] = []
-    var (runs, passes, failures, cost) = (0.0, 0.0, 0.0, 0.0)
+    var runs = 0.0
+    var passes = 0.0
+    var failures = 0.0
+    var cost = 0.0
 
     /// A point gets time in proportion to its nodes, and less with each failure: further runs there mostly repeat a finding, and the
     /// first failure of a run hides the others.

@@ -40,7 +40,8 @@ enum FaultPattern: CaseIterable {
   var losesData: Bool { [.damagedRestart, .outage, .forgetfulQuorum, .interruptedAction].contains(self) }
 
   func isPossible(at point: HuntPoint) -> Bool {
-    let (has, nodes) = ({ point.kinds.contains($0) }, point.calm.cluster.nodes.count)
+    let has = { point.kinds.contains($0) }
+    let nodes = point.calm.cluster.nodes.count
     return switch self {
     case .pausedClients: has(.pause) && point.clientsHoldState && point.calm.workload?.clients ?? 0 > 1
     case .damagedRestart: has(.damage) && has(.crash)
@@ -84,7 +85,8 @@ extension HuntFaults {
   private mutating func add(
     _ pattern: FaultPattern, to leader: String?, at start: Nanoseconds, for length: Nanoseconds
   ) -> Nanoseconds {
-    let (node, all) = (draws.one(of: victims), Spelling.list(victims))
+    let node = draws.one(of: victims)
+    let all = Spelling.list(victims)
     let leader = leader ?? node
     let downtime = draws.time(length / 500, length / 20)
     switch pattern {

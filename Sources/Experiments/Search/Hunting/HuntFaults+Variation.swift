@@ -81,7 +81,8 @@ extension HuntFaults {
     let isCrash = kind == .crash || kind == .power
     // Other faults matter only if they outlast a timeout.
     let length = isCrash ? draws.time(span / 300, span / 8) : draws.time(span / 12, span / 2)
-    var (start, aim) = (moment.at, Aim?.none)
+    var start = moment.at
+    var aim = Aim?.none
     switch (kind, site.place, moment.node) {
     case (.callError, let place?, subject) where place.contains("path:"):
       let call = place.trimmingPrefix("after")

@@ -176,7 +176,8 @@ struct HuntFaults {
     let kinds = point.kinds.filter { $0 == .crash || $0 == .power }
     guard point.isReal, !kinds.isEmpty, draws.happens(onceIn: 6) else { return }
     let place = "after: \(draws.one(of: ["write", "sync", "rename"])), nth: \(draws.logarithmic(1...8))"
-    let (kind, node) = (draws.one(of: kinds), draws.one(of: victims))
+    let kind = draws.one(of: kinds)
+    let node = draws.one(of: victims)
     append("\(kind.rawValue): \(node)", on: node, at: .zero, for: span / 200, aim: Aim(place: place, since: .zero))
   }
 

@@ -54,7 +54,10 @@ package struct HuntPoint: Sendable {
     plan = scenario.hunt ?? HuntPlan()
     let outages = plan.sparesMajority ? scenario.expectations.filter { $0.longestOutage != nil } : []
     let plain = scenario.changed {
-      ($0.faults, $0.choices, $0.hunt, $0.sweep) = ([], [], nil, nil)
+      $0.faults = []
+      $0.choices = []
+      $0.hunt = nil
+      $0.sweep = nil
       $0.expectations = $0.expectationsUnderAnyFault + outages
     }
     calm = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
@@ -163,7 +166,8 @@ package struct HuntPoint: Sendable {
   /// Delayed messages and syncs, queues and the backoff of TCP outlast a fault, by up to the time for which faults have acted without
   /// a break. That time is not the program's to answer for.
   private static func longestStretch(of faults: [Trial.Fault]) -> Nanoseconds {
-    var (longest, stretch) = (Nanoseconds.zero, Nanoseconds.zero..<Nanoseconds.zero)
+    var longest = Nanoseconds.zero
+    var stretch = Nanoseconds.zero..<Nanoseconds.zero
     for fault in faults.sorted(by: { $0.begins < $1.begins }) {
       let start = fault.begins > stretch.upperBound ? fault.begins : stretch.lowerBound
       stretch = start..<max(stretch.upperBound, fault.ends)

@@ -190,7 +190,8 @@ struct Survey {
 
   /// `wal/*-*.log` for `wal/0003-00af.log`. A word with a digit, or with capitals in its middle, is probably generated.
   private static func pattern(ofPath path: String) -> String {
-    var (pattern, word) = ("", "")
+    var pattern = ""
+    var word = ""
     for character in path + "/" {
       guard "/.-_".contains(character) else {
         word.append(character)
@@ -206,7 +207,8 @@ struct Survey {
 
   /// A regular expression of the first plain words. The others are mostly names, numbers and identifiers.
   private static func pattern(ofLine text: String) -> String {
-    let (small, digits) = (UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"))
+    let small = UInt8(ascii: "a")...UInt8(ascii: "z")
+    let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
     let words: [ArraySlice<UInt8>] = Array(text.utf8.prefix(400)).split {
       !small.contains($0 | 32) && !digits.contains($0)
     }

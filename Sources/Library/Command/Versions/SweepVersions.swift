@@ -25,7 +25,7 @@ struct SweepVersions {
     for (index, plan) in grid.sets.enumerated() {
       guard let system = systems[index] else { continue }
       if let change = try results.version(of: plan.scenario).flatMap(system.resume) {
-        Terminal.tell("\(change), so the results of '\(plan.scenario)' in \(results.folder) are discarded.\n")
+        Terminal.tell("\(change), so the results of '\(plan.scenario)' in \(results.directory) are discarded.\n")
         try results.restart(sets[index], as: plan)
         hasDiscarded = true
       }

@@ -79,7 +79,8 @@ public final class LiveClient: Sendable {
 
   package init(_ access: ClusterAccess, timeout: Duration = .seconds(5)) throws {
     let credentials = try Credentials(access)
-    (self.access, self.credentials) = (access, credentials)
+    self.access = access
+    self.credentials = credentials
     self.timeout = Nanoseconds(timeout: timeout)
     policy = CallPolicy(attemptTimeout: min(self.timeout / 4, .seconds(1)))
     let settings = RaftKVSettings(servers: access.members.count, timeout: self.timeout, calls: policy)

@@ -106,7 +106,7 @@ package struct ClusterAccess: Sendable {
     Key("tls", \.tls, TLSFiles.keys.format, TLSFiles.keys.explanation).listing(TLSFiles.keys).otherwise("none")
     Key("spiffe", \.spiffe, SPIFFESettings.keys.format, SPIFFESettings.keys.explanation).listing(
       SPIFFESettings.keys
-    ).otherwise("none").page("spire.md#live-nodes")
+    ).otherwise("none").page("how-to/spire.md#live-nodes")
     Key(
       "token_file", \.tokenFile, .path,
       "A file with a secret of at least 16 characters, which each call has as its bearer token.")
@@ -146,11 +146,11 @@ extension Format<Address> {
 }
 
 extension Format<String> {
-  /// A relative path starts at the folder of the file.
+  /// A relative path starts at the directory of the file.
   static let path = Format(
     read: { field throws(ScenarioError) in
       let path = try field.text("a path")
-      return path.hasPrefix("/") ? path : field.keyPlace.folder + path
+      return path.hasPrefix("/") ? path : field.keyPlace.directory + path
     }, write: Spelling.quoted, schema: ["type": "string"])
 
   static let name = Format.text.checked { name, field throws(ScenarioError) in

@@ -27,7 +27,9 @@ final class Credentials: Sendable {
       grpcClient: @escaping Security
     ) throws {
       (client, server, names) = (settings, settings, leaf.dnsNames)
-      (self.files, self.check, self.grpcClient) = (files, check, grpcClient)
+      self.files = files
+      self.check = check
+      self.grpcClient = grpcClient
       client.certificateVerification = .fullVerification
       server.applicationProtocols = ["h2"]
       grpcServer = try NIOSSLContext(configuration: server)

@@ -9,17 +9,17 @@ import X509
 
 /// The files of a new cluster on this machine: for each node `NAME.yaml` and the data directory `NAME`, and `client.yaml`.
 package struct LocalCluster: Sendable {
-  package let folder: String
+  package let directory: String
   package private(set) var access = ClusterAccess()
   private let usesTLS: Bool
 
   /// - Parameter first: the gRPC address of the first node. The others follow, and the ports for HTTP are 100 higher.
   package init(
-    creating folder: String, name: String, nodes: [String], voters: Int? = nil, at first: Address,
+    creating directory: String, name: String, nodes: [String], voters: Int? = nil, at first: Address,
     _ transport: TransportKind,
     usesTLS: Bool
   ) throws {
-    (self.folder, self.usesTLS) = (folder, usesTLS || transport == .http2)
+    (self.directory, self.usesTLS) = (directory, usesTLS || transport == .http2)
     (access.cluster, access.transport) = (name, transport)
     access.members = nodes.enumerated().map { place, name in
       let port = first.port + place
@@ -30,17 +30,17 @@ package struct LocalCluster: Sendable {
     let raft =
       "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: \(Spelling.list(nodes.prefix(voters ?? .max).map(Spelling.word)))}\n"
     for name in nodes {
-      try DataDirectory<RaftRecord>.create("\(folder)/\(name)")
+      try DataDirectory<RaftRecord>.create("\(directory)/\(name)")
       try write(
         "name: \(name)\ndata: \(name)\n" + ClusterAccess.keys.document(access(for: name)) + raft, to: name + ".yaml"
       )
     }
     try write(ClusterAccess.keys.document(access(for: "client")), to: "client.yaml")
     if self.usesTLS { try issueCertificates() }
-    access = try ClusterAccess(path: folder + "/client.yaml")
+    access = try ClusterAccess(path: directory + "/client.yaml")
   }
 
-  /// A cluster in a temporary folder. It has a random address in 127.0.0.0/8, so that clusters do not compete for ports.
+  /// A cluster in a temporary directory. It has a random address in 127.0.0.0/8, so that clusters do not compete for ports.
   static func temporary(in parent: String, name: String, nodes: [String], _ transport: TransportKind, usesTLS: Bool)
     throws -> LocalCluster
   {
@@ -51,9 +51,9 @@ package struct LocalCluster: Sendable {
       transport, usesTLS: usesTLS)
   }
 
-  func remove() { try? FileManager.default.removeItem(atPath: folder) }
+  func remove() { try? FileManager.default.removeItem(atPath: directory) }
 
-  /// The part of a node's or client's file, with paths that are relative to the folder.
+  /// The part of a node's or client's file, with paths that are relative to the directory.
   func access(for name: String) -> ClusterAccess {
     var access = access
     if usesTLS { access.tls = .init(authority: "ca.pem", certificate: name + ".pem", key: name + ".key") }
@@ -61,7 +61,7 @@ package struct LocalCluster: Sendable {
   }
 
   func write(_ text: String, to name: String) throws(StorageError) {
-    try Folder(creating: folder).replace(name, with: Array(text.replacing(" \n", with: "\n").utf8))
+    try Directory(creating: directory).replace(name, with: Array(text.replacing(" \n", with: "\n").utf8))
   }
 
   /// Makes an authority, and certificates for a year.

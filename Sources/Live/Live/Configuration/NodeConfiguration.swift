@@ -55,21 +55,21 @@ package struct NodeConfiguration: Sendable {
       "off on loopback")
     Key(
       "record", \.record, .path,
-      "A folder in which each incarnation records its inputs, including all keys and values.")
+      "A directory in which each incarnation records its inputs, including all keys and values.")
     Key("record_limit", \.recordLimit, .size(1_024...3 << 30), "A recording ends at this size.")
     Key("seed", \.seed, .integer(0 ... .max), "The seed of the election timeouts. It must differ between nodes.")
       .otherwise("random")
     Key("otlp", \.otlp, .receiver, "The URL of a receiver of spans and metrics. Without it, no spans are recorded.")
     Key("otlp_protocol", \.otlpProtocol, .word, "`http/protobuf`, `http/json` or `grpc`.")
     Key("sampler", \.sampler, .sampler, "Which spans are recorded.").otherwise("as the caller, or all").page(
-      "telemetry.md")
+      "reference/telemetry.md")
     Key(
       "propagation", \.propagators, .propagators,
       "The formats in which the trace context of calls is read. The last one found counts.")
     Key(
       "raft", \.raft, { RaftSettings.keys($0?.access.names ?? []).format },
       "As `cluster.raft` in a scenario. `voters` are the voters with which the cluster began, and never change."
-    ).otherwise("as in a scenario").page("scenarios.md")
+    ).otherwise("as in a scenario").page("reference/scenarios.md")
   } check: { node, fields throws(ScenarioError) in
     try ClusterAccess.keys.check(&node.access, fields)
     _ = try fields.required("name").word(of: node.access.names)

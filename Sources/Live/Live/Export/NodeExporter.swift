@@ -32,7 +32,8 @@ struct NodeExporter {
       for round in 0... {
         let isLast = (try? await Task.sleep(for: .seconds(1))) == nil
         let traces = node.telemetry.collect()
-        var (unsent, rejected) = (traces.spans.count, 0)
+        var unsent = traces.spans.count
+        var rejected = 0
         for line in OTLPTrace.lines(await node.source(traces)).split(separator: UInt8(ascii: "\n")) {
           guard let count = await send(Array(line), .traces) else { break }
           (unsent, rejected) = (max(0, unsent - TelemetrySource.itemsPerLine), rejected + min(count, unsent))

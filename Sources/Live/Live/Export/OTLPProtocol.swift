@@ -40,7 +40,8 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
     for (name, value) in exporter.headers { request.headers.replaceOrAdd(name: name, value: value) }
     do {
       let response = try await Self.client.execute(request, timeout: .nanoseconds(exporter.timeout.count))
-      let (status, answer) = (Int(response.status.code), try await response.body.collect(upTo: 4 << 20))
+      let status = Int(response.status.code)
+      let answer = try await response.body.collect(upTo: 4 << 20)
       if self == .protobuf, (200..<300).contains(status) { return Self.receipt(Array(buffer: answer)) }
       let text = String(decoding: answer.readableBytesView.filter { $0 >= 32 }, as: UTF8.self)
       return OTLPExporter.read(status: status, retryAfter: response.headers["retry-after"].first, text)

@@ -88,12 +88,14 @@ extension LiveNode {
       throw LiveError(.invalidArgument, "the limit is \(request.limit); expected at most 10000")
     }
     _ = try await perform(.get(KVKey([0]), .readIndex), Session(), call)
-    let (server, limit) = (await withServer { $0 }, request.limit == 0 ? 100 : Int(request.limit))
+    let server = await withServer { $0 }
+    let limit = request.limit == 0 ? 100 : Int(request.limit)
     return await inBackground { Self.page(request, limit: limit, of: server) }
   }
 
   private static func page(_ request: ScanRequest, limit: Int, of server: KVServer) -> ScanResponse {
-    var (response, size) = (ScanResponse.with { $0.index = server.applied }, 0)
+    var response = ScanResponse.with { $0.index = server.applied }
+    var size = 0
     let after = request.hasAfter ? Array(request.after) : nil
     for (key, value) in server.scan(prefix: Array(request.prefix), after: after, limit: limit + 1) {
       response.more = response.pairs.count == limit || size >= 2 << 20
@@ -184,7 +186,8 @@ extension LiveNode {
     }
     // The program drops a command that it cannot carry out. A trial on a copy tells the reason.
     try await poll(call, "another change is in progress; it can be abandoned") { [self] server in
-      var (raft, actions) = (server.raft, Outbox<Action>())
+      var raft = server.raft
+      var actions = Outbox<Action>()
       do throws(MembershipRefusal) {
         try raft.change(
           request.abandon ? .abandon : .become(adding: adding, learning: learning, removing: removing), &actions)
@@ -211,7 +214,8 @@ extension LiveNode {
   func transfer(_ request: TransferRequest, _ call: APICall) async throws -> StatusResponse {
     try await requireLeadership()
     let successor = request.to.isEmpty ? nil : try config.access.node(named: request.to)
-    var (raft, actions) = (await withServer { $0.raft }, Outbox<Action>())
+    var raft = await withServer { $0.raft }
+    var actions = Outbox<Action>()
     do { try raft.transferLeadership(to: successor, at: .monotonic, &actions) } catch {
       throw error == .notLeader ? redirection(to: raft.leader) : conflict(error.summary)
     }

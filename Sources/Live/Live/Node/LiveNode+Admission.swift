@@ -63,7 +63,8 @@ extension LiveNode {
   /// Handles a call of the API, and returns the encoded response.
   func serve(_ route: Route, _ call: Incoming, body: () async throws -> [UInt8]) async throws(LiveError) -> [UInt8]
   {
-    let (since, isGRPC) = (Instant.monotonic, call.transport == .grpc)
+    let since = Instant.monotonic
+    let isGRPC = call.transport == .grpc
     let name = isGRPC ? route.method.grpcName : route.method.httpName
     var span = telemetry.hasSpans ? telemetry.beginRequest(name, under: parent(of: call)) : nil
     var failure: LiveError.Code?
@@ -73,7 +74,8 @@ extension LiveNode {
     }
     do {
       try authorize(call)
-      let (deadline, bytes) = (try call.deadline(), try await body())
+      let deadline = try call.deadline()
+      let bytes = try await body()
       guard .monotonic < deadline else {
         throw refuse("too_slow", .deadlineExceeded, "the request has arrived after its deadline")
       }

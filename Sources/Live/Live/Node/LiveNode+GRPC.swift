@@ -109,10 +109,12 @@ extension Batch {
 
   /// The answers to a client, in batches within the size limit. There is at least one.
   static func answers(_ messages: [KVMessage]) -> [Batch] {
-    var (batches, size) = ([Batch()], 0)
+    var batches = [Batch()]
+    var size = 0
     for message in messages {
       if size > NodeConfiguration.batchLimit / 2 || batches[batches.count - 1].items.count == mostItems {
-        (batches, size) = (batches + [Batch()], 0)
+        batches = batches + [Batch()]
+        size = 0
       }
       batches[batches.count - 1].items.append((message, nil))
       size += message.wireSize + 5

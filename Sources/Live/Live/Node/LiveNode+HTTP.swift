@@ -78,7 +78,8 @@ extension LiveNode {
     return try await callers.withCaller(until: call.deadline()) { caller in
       let batch = try await receive(bytes, call, from: caller)
       let expected = batch.header.lane == .client ? batch.items.count : 0
-      var (messages, answers) = ([KVMessage](), caller.answers.makeAsyncIterator())
+      var messages = [KVMessage]()
+      var answers = caller.answers.makeAsyncIterator()
       while messages.count < expected, let more = await answers.next() { messages += more }
       // The client repeats the requests whose answers do not fit.
       return Response(Batch.answers(messages)[0].encoded(), "application/octet-stream")

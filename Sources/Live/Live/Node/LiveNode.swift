@@ -43,19 +43,20 @@ package final class LiveNode: Sendable {
         .invalidArgument, "\(holder): expected the DNS name \(config.name) among its alternative names")
     }
     let disk = try Self.open(config, isNew: isNew)
-    let (recovered, names) = (try disk.recover(), config.access.names)
+    let recovered = try disk.recover()
+    let names = config.access.names
     if disk.tornBytes > 0 { log("torn_write_removed", ["bytes": disk.tornBytes]) }
     let seed = (config.seed ?? .random(in: 0 ... .max)) &+ recovered.restarts
     var raft = config.raft
     // Any time above zero makes the program leave its snapshots to the host.
     raft.snapshots?.buildTime = .milliseconds(1)
     let program = RaftKV(server: config.id, of: names.count, raft)
-    recorder = try config.record.map { folder in
+    recorder = try config.record.map { directory in
       try InputRecorder(
         .init(
           version: version, cluster: config.access.cluster, nodes: names, process: config.id.index, seed: seed,
           program),
-        folder: folder, name: config.name, incarnation: recovered.restarts, limit: config.recordLimit
+        directory: directory, name: config.name, incarnation: recovered.restarts, limit: config.recordLimit
       ) { log("recording_ended", ["reason": $0]) }
     }
     let telemetry = LiveTelemetry(
@@ -78,7 +79,8 @@ package final class LiveNode: Sendable {
         "there is no data directory; give --new if this node has never run, and otherwise replace it by a new member"
       )
     }
-    let (disk, names) = (try DataDirectory<RaftRecord>(locking: config.data), config.access.names)
+    let disk = try DataDirectory<RaftRecord>(locking: config.data)
+    let names = config.access.names
     let identity =
       "name: \(config.name), cluster: \(config.access.cluster), "
       + "raft.voters: \(config.voters.map { names[$0.index] }.joined(separator: " ")), members: \(names.joined(separator: " "))"

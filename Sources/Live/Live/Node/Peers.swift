@@ -64,7 +64,8 @@ final class Peers: Sendable {
   /// Whether the batch is newer than the last one of its lane, or from another process. Raft ignores what is outdated.
   func isNew(_ header: Batch.Header) -> Bool {
     received.withLock { received in
-      let (peer, lane) = (header.from.index, Int(header.lane.rawValue))
+      let peer = header.from.index
+      let lane = Int(header.lane.rawValue)
       let last = received[peer][lane]
       guard header.incarnation != last.incarnation || header.sequence > last.sequence else { return false }
       received[peer][lane] = (header.incarnation, header.sequence)

@@ -50,11 +50,13 @@ final class ControlledCluster: @unchecked Sendable {
   private var isRunning = false
 
   var now: Instant { .zero + (.monotonic - origin.monotonic) }
-  var recordings: String { local.folder + "/inputs" }
+  var recordings: String { local.directory + "/inputs" }
 
   init(_ live: LiveScenario, _ local: LocalCluster, version: String, on loop: any EventLoop) throws {
     let scenario = Run(live.scenario, telemetry: .off).scenario
-    (self.local, self.version, self.loop) = (local, version, loop)
+    self.local = local
+    self.version = version
+    self.loop = loop
     plan = live.raft.plan(scenario, seed: scenario.seed, .off)
     patience = scenario.workload?.calls.attemptTimeout ?? .seconds(1)
     var controlPlan = scenario.plan(
@@ -75,7 +77,8 @@ final class ControlledCluster: @unchecked Sendable {
       }
     }
     try loop.submit { [self] in
-      (origin, isRunning) = ((.monotonic, .now()), true)
+      origin = (.monotonic, .now())
+      isRunning = true
       timeline = ProcessTimeline(origin: origin.monotonic)
       loop.scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(1)) { [self] task in
         guard isRunning else { return task.cancel() }
@@ -92,7 +95,8 @@ final class ControlledCluster: @unchecked Sendable {
   func stop() {
     let ending = try? loop.submit { [self] in
       advance()
-      (isRunning, connections) = (false, [])
+      isRunning = false
+      connections = []
       return hosts.map { ($0.node, $0.client) }
     }.wait()
     for (node, client) in ending ?? [] {
@@ -145,7 +149,8 @@ final class ControlledCluster: @unchecked Sendable {
 
   private func startIfDue(_ index: Int) {
     guard isRunning, !hosts[index].isEnding, exchange(&hosts[index].mustStart, with: false) else { return }
-    let (variant, incarnation) = (control.variant(of: index), hosts[index].incarnation)
+    let variant = control.variant(of: index)
+    let incarnation = hosts[index].incarnation
     let program = variant == 0 ? plan.programs[index] : plan.variants[variant - 1][index]
     let seed = avalanche(plan.seed ^ UInt64(index + 1) << 48 ^ incarnation << 24)
     do {
@@ -160,14 +165,15 @@ final class ControlledCluster: @unchecked Sendable {
   }
 
   private func startNode(_ index: Int, _ raft: RaftSettings, seed: UInt64) throws {
-    let (name, incarnation) = (plan.names[index], hosts[index].incarnation)
+    let name = plan.names[index]
+    let incarnation = hosts[index].incarnation
     if exchange(&hosts[index].mustWipe, with: false) {
-      try? FileManager.default.removeItem(atPath: "\(local.folder)/\(name)/files")
+      try? FileManager.default.removeItem(atPath: "\(local.directory)/\(name)/files")
     }
     var config = NodeConfiguration()
     (config.name, config.data, config.access, config.raft) = (name, name, hosts[index].access, raft)
     (config.record, config.recordLimit, config.seed, config.maxConnections) = (recordings, 3 << 30, seed, 10_000)
-    let path = "\(local.folder)/\(name).yaml"
+    let path = "\(local.directory)/\(name).yaml"
     try NodeConfiguration.keys.document(config).write(toFile: path, atomically: false, encoding: .utf8)
     hosts[index].node = try WatchedProcess([WatchedProcess.program, "node", "--config", path]) { [self] line in
       loop.execute { self.read(line, of: index, incarnation) }
@@ -177,10 +183,11 @@ final class ControlledCluster: @unchecked Sendable {
   }
 
   private func startClient(_ index: Int, _ program: RaftKV, seed: UInt64) throws {
-    let (access, incarnation) = (hosts[index].access, hosts[index].incarnation)
+    let access = hosts[index].access
+    let incarnation = hosts[index].incarnation
     let recorder = try InputRecorder(
       .init(version: version, cluster: access.cluster, nodes: access.names, process: index, seed: seed, program),
-      folder: recordings, name: plan.names[index], incarnation: incarnation, limit: 3 << 30
+      directory: recordings, name: plan.names[index], incarnation: incarnation, limit: 3 << 30
     ) { [self] reason in loop.execute { self.failures.append(reason) } }
     let host = RealHost(program, seed: seed, recorder: recorder)
     hosts[index].client = ClientHost(host, access, credentials, patience: patience) { [self] request, outcome in

@@ -20,7 +20,7 @@ package struct LiveRun: Sendable {
   /// Blocks for the duration of the scenario.
   ///
   /// - Parameters:
-  ///   - parent: the folder in which the nodes have their data meanwhile.
+  ///   - parent: the directory in which the nodes have their data meanwhile.
   ///   - progress: gets the time so far; it returns false to stop the run.
   package init(
     _ live: LiveScenario, over transport: TransportKind, usesTLS: Bool, in parent: String, version: String,
@@ -44,7 +44,7 @@ package struct LiveRun: Sendable {
     }
     var inputs: [UInt8] = []
     for name in ((try? FileManager.default.contentsOfDirectory(atPath: cluster.recordings)) ?? []).sorted() {
-      inputs += InputRecording.wholeBlocks(of: try RunFolder.file(name, of: cluster.recordings).bytes)
+      inputs += InputRecording.wholeBlocks(of: try RunDirectory.file(name, of: cluster.recordings).bytes)
     }
     (self.live, self.cluster, recorded) = (live, cluster, RecordedRun(scenario, inputs: inputs, cluster.timeline))
     description =

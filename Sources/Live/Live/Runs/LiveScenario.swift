@@ -28,8 +28,11 @@ package struct LiveScenario: Sendable {
       throw ScenarioError(
         at: Place(file: file), "a live run has at most 15 nodes and 128 clients, and lasts at most 1h")
     }
-    (scenario, self.raft) = (original, raft)
-    (scenario.seed, scenario.choices, scenario.sweep) = (seed ?? original.seed, [], nil)
+    scenario = original
+    self.raft = raft
+    scenario.seed = seed ?? original.seed
+    scenario.choices = []
+    scenario.sweep = nil
     scenario.faults = original.faults.compactMap { possiblePart(of: $0) }
     let network = original.network
     let links = [network.base] + network.exceptions.map { $0.change.applied(to: network.base) }

@@ -59,7 +59,8 @@ final class ProxyConnection: @unchecked Sendable {
   }
 
   private func forward(_ bytes: ByteBuffer, from side: Int) {
-    let (from, to) = (sides[side].host, sides[1 - side].host)
+    let from = sides[side].host
+    let to = sides[1 - side].host
     let passage =
       side == 0 || isClient
       ? cluster.control.passage(of: bytes.readableBytes, from: from, to: to)

@@ -30,24 +30,27 @@ package struct Throughput: Sendable {
   package static let clients = 64
   private static let value = [UInt8](repeating: 42, count: 100)
 
-  private let folder: String
+  private let directory: String
   private let duration: Nanoseconds
   private let isInterrupted: @Sendable () -> Bool
 
-  package init(in folder: String, for duration: Nanoseconds, isInterrupted: @escaping @Sendable () -> Bool) {
-    (self.folder, self.duration, self.isInterrupted) = (folder, duration, isInterrupted)
+  package init(in directory: String, for duration: Nanoseconds, isInterrupted: @escaping @Sendable () -> Bool) {
+    self.directory = directory
+    self.duration = duration
+    self.isInterrupted = isInterrupted
   }
 
   /// The best case of group commit: one thread, and a record of each client in every sync.
   package func log() throws -> Measurement {
-    let local = try LocalCluster.temporary(in: folder, name: "bench", nodes: ["n1"], .grpc, usesTLS: false)
+    let local = try LocalCluster.temporary(in: directory, name: "bench", nodes: ["n1"], .grpc, usesTLS: false)
     defer { local.remove() }
-    let disk = try DataDirectory<RaftRecord>(locking: local.folder + "/n1")
+    let disk = try DataDirectory<RaftRecord>(locking: local.directory + "/n1")
     _ = try disk.recover()
     // As large as the entry of a put.
     let record = RaftRecord.entry(Entry(term: 1, command: Self.value + [UInt8](repeating: 1, count: 40)))
     var found = Measurement()
-    let (start, cpu) = (Instant.monotonic, Self.ownCPU)
+    let start = Instant.monotonic
+    let cpu = Self.ownCPU
     while case let begin = Instant.monotonic, begin < start + duration, !isInterrupted() {
       try disk.commit(Array(repeating: .append(record, RaftRecord.logFile), count: Self.clients))
       found.latencies.append(Double((.monotonic - begin).count))
@@ -61,7 +64,7 @@ package struct Throughput: Sendable {
 
   package func cluster(_ transport: TransportKind, _ style: Style) async throws -> Measurement {
     let local = try LocalCluster.temporary(
-      in: folder, name: "bench", nodes: ["n1", "n2", "n3"], transport, usesTLS: false)
+      in: directory, name: "bench", nodes: ["n1", "n2", "n3"], transport, usesTLS: false)
     defer { local.remove() }
     return try await withNodes(of: local) { nodes in
       let client = try LiveClient(local.access, timeout: .seconds(20))
@@ -83,7 +86,7 @@ package struct Throughput: Sendable {
     let (results, result) = AsyncThrowingStream.makeStream(of: Found.self)
     let nodes = try local.access.names.map { name in
       let lastLine = Mutex("")
-      return try WatchedProcess([WatchedProcess.program, "node", "--config", "\(local.folder)/\(name).yaml"]) {
+      return try WatchedProcess([WatchedProcess.program, "node", "--config", "\(local.directory)/\(name).yaml"]) {
         line in
         lastLine.withLock { $0 = line }
       } ended: { status in
@@ -113,7 +116,7 @@ package struct Throughput: Sendable {
   /// the leader sends the snapshot to a new member. The phase without a snapshot is the first one of the result.
   package func largeSnapshot(mebibytes: Int) async throws -> [Phase] {
     let local = try LocalCluster.temporary(
-      in: folder, name: "bench", nodes: ["n1", "n2", "n3", "n4"], .grpc, usesTLS: false)
+      in: directory, name: "bench", nodes: ["n1", "n2", "n3", "n4"], .grpc, usesTLS: false)
     defer { local.remove() }
     let raft =
       "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: [n1, n2, n3], "
@@ -132,7 +135,7 @@ package struct Throughput: Sendable {
     let client = try LiveClient(local.access, timeout: .seconds(60))
     try await client.put([0], [])
     var term = try await client.status(of: "n1").term
-    func hasSnapshot(_ node: String) -> Bool { access("\(local.folder)/\(node)/files/3.record", F_OK) == 0 }
+    func hasSnapshot(_ node: String) -> Bool { access("\(local.directory)/\(node)/files/3.record", F_OK) == 0 }
 
     /// A phase ends when it has been done for a second.
     func phase(_ name: String, until isDone: () -> Bool) async throws -> Phase {
@@ -154,7 +157,8 @@ package struct Throughput: Sendable {
     }
 
     // Keys and headers count too, so the snapshot is due shortly before the last of these values.
-    let (commands, value) = (mebibytes * 256, [UInt8](repeating: 42, count: 4_096))
+    let commands = mebibytes * 256
+    let value = [UInt8](repeating: 42, count: 4_096)
     try await withThrowingDiscardingTaskGroup { group in
       for first in 0..<Self.clients {
         group.addTask {
@@ -179,13 +183,14 @@ package struct Throughput: Sendable {
   package func etcd(checksItself: Bool) async throws -> (Measurement, own: String?)? {
     guard let etcd = Self.tool("etcd"), let etcdctl = Self.tool("etcdctl") else { return nil }
     let local = try LocalCluster.temporary(
-      in: folder, name: "bench", nodes: ["n1", "n2", "n3"], .grpc, usesTLS: false)
+      in: directory, name: "bench", nodes: ["n1", "n2", "n3"], .grpc, usesTLS: false)
     defer { local.remove() }
     let members = local.access.members
     let nodes = try members.map { member in
-      let (clients, peers) = ("http://\(member.addresses.grpc)", "http://\(member.addresses.http)")
+      let clients = "http://\(member.addresses.grpc)"
+      let peers = "http://\(member.addresses.http)"
       return try WatchedProcess([
-        etcd, "--name", member.name, "--data-dir", "\(local.folder)/etcd-\(member.name)", "--listen-client-urls",
+        etcd, "--name", member.name, "--data-dir", "\(local.directory)/etcd-\(member.name)", "--listen-client-urls",
         clients,
         "--advertise-client-urls", clients, "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
         "--initial-cluster", members.map { "\($0.name)=http://\($0.addresses.http)" }.joined(separator: ","),
@@ -248,9 +253,12 @@ package struct Throughput: Sendable {
     }
     func serverCPU() -> Double { nodes.reduce(0) { $0 + ($1.usage?.cpuSeconds ?? 0) } }
     _ = try await run(for: .seconds(1))
-    let (start, servers, own) = (Instant.monotonic, serverCPU(), Self.ownCPU)
+    let start = Instant.monotonic
+    let servers = serverCPU()
+    let own = Self.ownCPU
     let latencies = try await run(for: duration)
-    let (seconds, clientCPU) = ((.monotonic - start).seconds, Self.ownCPU - own)
+    let seconds = (.monotonic - start).seconds
+    let clientCPU = Self.ownCPU - own
     return Measurement(
       perSecond: Double(latencies.count) / seconds, latencies: latencies.sorted(),
       serverCores: (serverCPU() - servers) / seconds,

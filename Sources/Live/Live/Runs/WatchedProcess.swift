@@ -51,9 +51,9 @@ final class WatchedProcess: @unchecked Sendable {
 
   /// Whether the process has a file open that has no name any more.
   var holdsRemovedFiles: Bool {
-    let folder = "/proc/\(child.identifier)/fd"
-    return ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).contains {
-      (try? FileManager.default.destinationOfSymbolicLink(atPath: "\(folder)/\($0)"))?.hasSuffix(" (deleted)")
+    let directory = "/proc/\(child.identifier)/fd"
+    return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).contains {
+      (try? FileManager.default.destinationOfSymbolicLink(atPath: "\(directory)/\($0)"))?.hasSuffix(" (deleted)")
         == true
     }
   }

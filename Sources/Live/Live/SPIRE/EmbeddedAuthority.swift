@@ -36,7 +36,8 @@ final class EmbeddedAuthority: Sendable {
     private var lists: [UInt32: (der: [UInt8], revoked: [IdentityRegistry.Issued], renewAt: UnixTime)] = [:]
 
     fileprivate init(_ settings: EmbeddedServer.Settings, _ stored: Stored) {
-      (self.settings, self.stored) = (settings, stored)
+      self.settings = settings
+      self.stored = stored
     }
 
     var registry: IdentityRegistry {
@@ -101,7 +102,8 @@ final class EmbeddedAuthority: Sendable {
       if let held = held[entry], now < held.renewAt, registry.isGood(serial: held.serial, holder: entry.id) {
         return held.identity
       }
-      let (key, serial) = (SigningKey(), CertificateAuthority.newSerial())
+      let key = SigningKey()
+      let serial = CertificateAuthority.newSerial()
       let svid = try issue(
         entry.id, for: key.publicKey, lifetime: entry.x509Lifetime, dnsNames: entry.dnsNames, serial: serial)
       held = held.filter { now < $0.value.renewAt }
@@ -154,28 +156,28 @@ final class EmbeddedAuthority: Sendable {
   }
 
   private static let file = "state.json"
-  private let folder: Folder
+  private let directory: Directory
   private let state: Mutex<State>
 
   init(_ settings: EmbeddedServer.Settings) throws {
-    folder = try Folder(creating: settings.data)
-    try folder.lockUntilExit()
+    directory = try Directory(creating: settings.data)
+    try directory.lockUntilExit()
     var stored = Stored(
       registry: IdentityRegistry(settings.trustDomain),
       schedule: RootSchedule(lifetime: settings.rootLifetime, backdate: 10, at: .current))
-    if let bytes = try folder.read(Self.file) {
+    if let bytes = try directory.read(Self.file) {
       // The decoder's error could quote a key.
       guard let found = try? JSONDecoder().decode(Stored.self, from: Data(bytes)),
         found.schedule.roots.contains(found.schedule.active)
       else {
-        throw StorageError(folder[Self.file], "it is damaged")
+        throw StorageError(directory[Self.file], "it is damaged")
       }
       stored = found
     }
     guard stored.registry.trustDomain == settings.trustDomain else {
       throw LiveError(
         .invalidArgument,
-        "\(settings.data): the folder is for the trust domain \(stored.registry.trustDomain), not \(settings.trustDomain)"
+        "\(settings.data): the directory is for the trust domain \(stored.registry.trustDomain), not \(settings.trustDomain)"
       )
     }
     state = Mutex(State(settings, stored))
@@ -188,7 +190,7 @@ final class EmbeddedAuthority: Sendable {
       var next = state
       try next.advance()
       let value = try work(&next)
-      if next.stored != state.stored { try folder.replace(Self.file, with: next.stored.json) }
+      if next.stored != state.stored { try directory.replace(Self.file, with: next.stored.json) }
       if next.stored.schedule != state.stored.schedule {
         log("roots_changed", ["roots": next.roots, "signing": next.stored.schedule.active.number])
       }

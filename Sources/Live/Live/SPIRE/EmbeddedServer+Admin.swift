@@ -61,7 +61,8 @@ extension EmbeddedServer {
       }
     }
     deletion(ServerAPI.deleteEntries) { state, name in
-      let (entry, now) = (try state.registry.delete(name), state.now)
+      let entry = try state.registry.delete(name)
+      let now = state.now
       state.registry.revokeAll(of: entry.id, at: now)
     }
 
@@ -165,8 +166,10 @@ extension EmbeddedServer {
     guard let method = NodeAttestation.Method(rawValue: params.data.type) else {
       throw RegistryError(.invalidArgument, "expected the attestor join_token or x509pop")
     }
-    let (key, challenge) = (try SigningRequest(Array(params.params.csr)).key, ProofOfPossession.Signature())
-    var (claim, leaf) = (String(decoding: params.data.payload, as: UTF8.self), [UInt8]())
+    let key = try SigningRequest(Array(params.params.csr)).key
+    let challenge = ProofOfPossession.Signature()
+    var claim = String(decoding: params.data.payload, as: UTF8.self)
+    var leaf = [UInt8]()
     if method == .x509pop {
       let chain = ProofOfPossession.decode(params.data.payload).certificates?.map(Array.init) ?? []
       do { leaf = try nodeValidator.validate(chain, at: .current).path[0] } catch {
@@ -204,7 +207,8 @@ extension EmbeddedAuthority.State {
         registry.revokeAll(of: old.id, at: .current)
       }
     } else {
-      (entry.name, entry.revision) = (entry.name.isEmpty ? UUID().uuidString.lowercased() : entry.name, 0)
+      entry.name = entry.name.isEmpty ? UUID().uuidString.lowercased() : entry.name
+      entry.revision = 0
       try registry.create(entry)
     }
     return try registry.entry(named: entry.name)

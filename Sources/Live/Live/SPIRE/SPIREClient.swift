@@ -225,7 +225,8 @@ public final class SPIREClient: Sendable {
     _ method: SPIREMethod<Request, Response>, _ request: Request, page: (Response) -> (items: [Item], next: String)
   ) async throws -> [Item] {
     try await withFailover { connection in
-      var (request, all) = (request, [Item]())
+      var request = request
+      var all = [Item]()
       request.pageSize = 500
       repeat {
         let (items, next) = page(try await connection.call(method, request, timeout: timeout))

@@ -22,8 +22,16 @@ extension TrustDomain {
 
 extension Spire_EntryMask {
   static let all = with {
-    ($0.spiffeID, $0.parentID, $0.selectors, $0.x509SvidTtl, $0.jwtSvidTtl) = (true, true, true, true, true)
-    ($0.federatesWith, $0.admin, $0.expiresAt, $0.dnsNames, $0.hint) = (true, true, true, true, true)
+    $0.spiffeID = true
+    $0.parentID = true
+    $0.selectors = true
+    $0.x509SvidTtl = true
+    $0.jwtSvidTtl = true
+    $0.federatesWith = true
+    $0.admin = true
+    $0.expiresAt = true
+    $0.dnsNames = true
+    $0.hint = true
   }
 }
 

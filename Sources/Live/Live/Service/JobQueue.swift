@@ -8,7 +8,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 
-/// Runs jobs in the order of their submission, each as a process of this program with a folder of its own.
+/// Runs jobs in the order of their submission, each as a process of this program with a directory of its own.
 package actor JobQueue {
   struct Submission: Decodable {
     let scenario: String
@@ -19,7 +19,7 @@ package actor JobQueue {
   /// If it is set, this program has the commands of the simulator. The workers of a sweep inherit it.
   package static let simulatorVariable = "FAULTLINE_LIVE_SIMULATES"
 
-  let folder: String
+  let directory: String
   private let store: JobStore
   private let workers, capacity: Int
   private let timeLimit: Nanoseconds
@@ -30,10 +30,13 @@ package actor JobQueue {
   private static let mostChecks = 32
 
   /// - Parameter capacity: the maximum number of jobs that wait.
-  package init(folder: String, workers: Int, capacity: Int, timeLimit: Nanoseconds) throws {
-    _ = try Folder(creating: folder + "/jobs")
-    (self.folder, self.workers, self.capacity, self.timeLimit) = (folder + "/jobs", workers, capacity, timeLimit)
-    store = try JobStore(path: folder + "/jobs.sqlite")
+  package init(directory: String, workers: Int, capacity: Int, timeLimit: Nanoseconds) throws {
+    _ = try Directory(creating: directory + "/jobs")
+    self.directory = directory + "/jobs"
+    self.workers = workers
+    self.capacity = capacity
+    self.timeLimit = timeLimit
+    store = try JobStore(path: directory + "/jobs.sqlite")
   }
 
   func jobs(before id: Int64 = .max) throws -> [Job] {
@@ -61,7 +64,8 @@ package actor JobQueue {
 
   /// A submission must not be able to run programs or to read files of the service's machine.
   private static func check(_ submission: Submission) throws -> Job {
-    let (kind, file) = (submission.kind ?? .run, "scenario")
+    let kind = submission.kind ?? .run
+    let file = "scenario"
     if let seeds = submission.seeds,
       seeds.wholeMatch(of: kind == .sweep ? /[0-9]{1,19}\.\.[0-9]{1,19}/ : /[0-9]{1,19}/) == nil
     {
@@ -143,9 +147,9 @@ package actor JobQueue {
   }
 
   private func start(_ job: Job, _ id: Int64) throws -> WatchedProcess {
-    let path = "\(folder)/\(id)"
-    try Folder(creating: path).replace("scenario.yaml", with: Array(store.scenario(of: id).utf8))
-    try Folder(creating: path).replace("output.txt", with: [])
+    let path = "\(directory)/\(id)"
+    try Directory(creating: path).replace("scenario.yaml", with: Array(store.scenario(of: id).utf8))
+    try Directory(creating: path).replace("output.txt", with: [])
     let output = try FileHandle(forWritingTo: URL(fileURLWithPath: path + "/output.txt"))
     let seeds = job.seeds.map { [job.kind == .sweep ? "--seeds" : "--seed", $0] } ?? []
     let timer = Task {
@@ -153,7 +157,7 @@ package actor JobQueue {
       try? output.write(contentsOf: Data("The job was stopped at the service's time limit.\n".utf8))
       _ = try cancel(id, as: .failed)
     }
-    // A sweep that was interrupted continues with the seeds that its folder lacks.
+    // A sweep that was interrupted continues with the seeds that its directory lacks.
     return try WatchedProcess(
       [
         WatchedProcess.program, job.kind == .sweep ? "sweep" : "run", path + "/scenario.yaml", "--out",
@@ -193,7 +197,7 @@ package actor JobQueue {
       (job.state, job.percent) = job.verdict == nil ? (.failed, job.percent) : (.finished, 100)
     }
     // The page of a sweep is above those of its failures.
-    let pages = (try? FileManager.default.subpathsOfDirectory(atPath: "\(folder)/\(id)"))?.filter {
+    let pages = (try? FileManager.default.subpathsOfDirectory(atPath: "\(directory)/\(id)"))?.filter {
       $0.hasSuffix("/report.html")
     }
     job.page = pages?.min { $0.count < $1.count }.map { "/files/\(id)/\($0)" }

@@ -26,7 +26,7 @@ package struct TeamService: Sendable {
     let router = Router(context: ChannelContext.self)
     router.add(middleware: Protection())
     router.add(middleware: Admission(token: token, gate: gate))
-    router.add(middleware: FileMiddleware(queue.folder, urlBasePath: "/files"))
+    router.add(middleware: FileMiddleware(queue.directory, urlBasePath: "/files"))
     router.get("/") { _, _ in Response(PackageResources.service_html, "text/html; charset=utf-8") }
     router.get("/jobs") { request, _ in
       Response(
@@ -94,7 +94,8 @@ package struct TeamService: Sendable {
         return response
       }
       // A browser also sends a stored password with the requests of other sites.
-      let (host, origin) = (request.head.authority, request.headers[.origin])
+      let host = request.head.authority
+      let origin = request.headers[.origin]
       guard token == nil ? isLocal(host: host, origin: origin) : origin?.hasSuffix("://\(host ?? "")") ?? true
       else {
         return Response(LiveError(.permissionDenied, "the request comes from another site"))

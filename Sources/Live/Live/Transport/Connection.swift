@@ -12,7 +12,8 @@ struct Method: Sendable {
   let grpcName, httpName: StaticText
 
   init(_ name: StaticText, _ path: StaticText, service: String = "faultline.v1.KeyValue") {
-    (self.name, self.path) = (name, path)
+    self.name = name
+    self.path = path
     descriptor = MethodDescriptor(fullyQualifiedService: service, method: "\(name)")
     (grpcName, httpName) = (StaticText(keeping: "\(service)/\(name)"), StaticText(keeping: "POST \(path)"))
   }

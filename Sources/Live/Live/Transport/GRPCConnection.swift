@@ -52,7 +52,8 @@ final class GRPCConnection: Connection {
     let client = GRPCClient(
       transport: try Transport(
         target: target, transportSecurity: security, config: config))
-    (self.client, self.metadata) = (client, metadata)
+    self.client = client
+    self.metadata = metadata
     task = Task { try await client.runConnections() }
   }
 

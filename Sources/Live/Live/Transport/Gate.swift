@@ -14,7 +14,8 @@ final class Gate: Sendable {
   private let refused: @Sendable (_ reason: StaticText) -> Void
 
   init(limit: Int, refused: @escaping @Sendable (_ reason: StaticText) -> Void) {
-    (self.limit, self.refused) = (limit, refused)
+    self.limit = limit
+    self.refused = refused
   }
 
   var count: Int { channels.withLock { $0.count } }
@@ -74,7 +75,9 @@ private final class PaceCheck: ChannelDuplexHandler {
   private let refused: (StaticText) -> Void
   private var timer: Scheduled<Void>?
   private var hasRead = false
-  private var (reads, bytes, intervalsWithoutWrite) = (0, 0, 0)
+  private var reads = 0
+  private var bytes = 0
+  private var intervalsWithoutWrite = 0
 
   init(_ refused: @escaping (StaticText) -> Void) { self.refused = refused }
 
@@ -96,7 +99,8 @@ private final class PaceCheck: ChannelDuplexHandler {
       intervalsWithoutWrite += 1
       // No HTTP/2 frame and no TLS record is shorter than nine bytes.
       let isSlow = reads >= 3 && bytes < reads * 9
-      (reads, bytes) = (0, 0)
+      reads = 0
+      bytes = 0
       guard isSlow || !hasRead || intervalsWithoutWrite > Self.idleIntervals else { return schedule(context) }
       refused(isSlow ? "too_slow" : "idle")
       context.close(promise: nil)

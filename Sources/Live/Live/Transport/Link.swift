@@ -47,7 +47,8 @@ final class Link: Sendable {
   ) {
     state = Mutex(State(header: header))
     (self.host, self.access, self.credentials, peer) = (host, access, credentials, Endpoint(header.to))
-    (self.patience, self.compresses) = (patience, compresses)
+    self.patience = patience
+    self.compresses = compresses
   }
 
   /// Why the last connection has failed; nil if one has been opened since.
@@ -89,7 +90,9 @@ final class Link: Sendable {
         // A connection that has worked is replaced at once.
         let wasOpen = state.phase == .open
         (state.phase, state.failure) = (wasOpen ? .idle : .resting, failure)
-        (state.wakeUp, state.queuedBytes, state.unacknowledged) = (nil, 0, 0)
+        state.wakeUp = nil
+        state.queuedBytes = 0
+        state.unacknowledged = 0
         return (wasOpen, exchange(&state.queue, with: []))
       }
       host.give(
@@ -150,7 +153,9 @@ final class Link: Sendable {
     let items = try Batch(bytes, limit: NodeConfiguration.batchLimit).items
     if patience != nil, !items.isEmpty { return host.give(items.map { (.message($0.message, from: peer), nil) }) }
     let hasOpened = state.withLock { state in
-      (state.unacknowledged, state.progressAt, state.failure) = (max(0, state.unacknowledged - 1), .monotonic, nil)
+      state.unacknowledged = max(0, state.unacknowledged - 1)
+      state.progressAt = .monotonic
+      state.failure = nil
       return exchange(&state.phase, with: .open) != .open
     }
     if hasOpened { flush() }
@@ -169,7 +174,8 @@ final class Link: Sendable {
             .connectionLost, "no answer within \(HumanFormat.duration(access.connectionTimeout.count))")
         }
         guard !isWaiting, silence > Self.keepAlive else { return }
-        (state.needsEmptyBatch, state.progressAt) = (true, .monotonic)
+        state.needsEmptyBatch = true
+        state.progressAt = .monotonic
         state.wakeUp?.yield()
       }
     }

@@ -53,7 +53,9 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
   public var description: String { message }
 
   package init(_ code: Code, _ message: String, leader: String? = nil) {
-    (self.code, self.message, self.leader) = (code, message, leader)
+    self.code = code
+    self.message = message
+    self.leader = leader
   }
 
   /// Any error of a call. Those of the libraries are about the connection.

@@ -18,7 +18,8 @@ final class StreamCheck: ChannelInboundHandler {
 
   /// - Parameter isEndless: whether a method gets no timeout.
   init(isEndless: @escaping (String?) -> Bool, inspect: @escaping (inout HPACKHeaders, any Channel) -> Void) {
-    (self.isEndless, self.inspect) = (isEndless, inspect)
+    self.isEndless = isEndless
+    self.inspect = inspect
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {

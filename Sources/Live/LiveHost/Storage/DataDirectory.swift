@@ -23,7 +23,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
   }
 
   private let lock: File
-  private let root, files: Folder
+  private let root, files: Directory
   private var logs: [SegmentedLog] = []
   private var intact: [UInt8]?
   /// The `name` of the record in `files/prepared`, once all of it is durable.
@@ -34,9 +34,9 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
 
   /// Prepares a directory for a process that has never run. A directory that was prepared before stays as it is.
   package static func create(_ path: String) throws(StorageError) {
-    let root = try Folder(creating: path)
+    let root = try Directory(creating: path)
     guard try root.read("starts") == nil else { return }
-    try Folder(creating: root["files"]).replace("intact", with: [])
+    try Directory(creating: root["files"]).replace("intact", with: [])
     try root.replace("starts", with: Array("0\n".utf8))
   }
 
@@ -45,8 +45,8 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
   package init(locking path: String) throws(StorageError) {
     lock = try File(path + "/lock")
     guard lock.lock() else { throw StorageError(path, "another process uses this data directory") }
-    root = try Folder(creating: path)
-    files = try Folder(creating: root["files"])
+    root = try Directory(creating: path)
+    files = try Directory(creating: root["files"])
   }
 
   /// A small file of the host itself.
@@ -62,7 +62,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
     }
     try store("\(starts + 1)\n", as: "starts")
     try files.discard("prepared")
-    // A killed process may have renamed a file without syncing the folder.
+    // A killed process may have renamed a file without syncing the directory.
     try files.sync()
     intact = try files.read("intact")
     let stored = try (0..<StepLimits.files).map { number in

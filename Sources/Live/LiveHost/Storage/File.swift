@@ -13,7 +13,7 @@ package struct StorageError: Error, CustomStringConvertible {
   }
 }
 
-/// An open file or folder. Foundation has neither `fdatasync` nor syncs of folders.
+/// An open file or directory. Foundation has neither `fdatasync` nor syncs of directories.
 final class File: Sendable {
   /// A sync of the log waits for other work on the same disk. So large files are written and freed in pieces of this many bytes.
   static let piece = 256 << 10
@@ -24,7 +24,8 @@ final class File: Sendable {
   init(_ path: String, _ flags: Int32 = O_WRONLY | O_CREAT | O_APPEND) throws(StorageError) {
     let descriptor = open(path, flags | O_CLOEXEC, 0o600)
     try StorageError.check(descriptor, path, "open it")
-    (self.path, self.descriptor) = (path, descriptor)
+    self.path = path
+    self.descriptor = descriptor
   }
 
   deinit { close(descriptor) }
@@ -67,8 +68,8 @@ final class File: Sendable {
   func lock() -> Bool { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }
 }
 
-/// A folder in which each replacement and removal is durable when it returns.
-package struct Folder: Sendable {
+/// A directory in which each replacement and removal is durable when it returns.
+package struct Directory: Sendable {
   private static let freeing = DispatchQueue(label: "freeing")
 
   let path: String
@@ -76,23 +77,23 @@ package struct Folder: Sendable {
   package init(creating path: String) throws(StorageError) {
     self.path = path
     guard access(path, F_OK) != 0 else { return }
-    let parent = try Folder(creating: URL(fileURLWithPath: path).deletingLastPathComponent().path)
-    if mkdir(path, 0o700) != 0, errno != EEXIST { try StorageError.check(-1, path, "create the folder") }
+    let parent = try Directory(creating: URL(fileURLWithPath: path).deletingLastPathComponent().path)
+    if mkdir(path, 0o700) != 0, errno != EEXIST { try StorageError.check(-1, path, "create the directory") }
     try parent.sync()
   }
 
   package subscript(name: String) -> String { "\(path)/\(name)" }
 
-  /// - Throws: if another process has locked the folder.
+  /// - Throws: if another process has locked the directory.
   package func lockUntilExit() throws(StorageError) {
     let file = try File(self["lock"])
-    guard file.lock() else { throw StorageError(path, "another process uses the folder") }
+    guard file.lock() else { throw StorageError(path, "another process uses the directory") }
     _ = Unmanaged.passRetained(file)
   }
 
   func names() throws(StorageError) -> [String] {
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
-      throw StorageError(path, "cannot read the folder")
+      throw StorageError(path, "cannot read the directory")
     }
     return names.sorted()
   }

@@ -13,7 +13,7 @@ final class SegmentedLog {
     var size: Int { offsets[offsets.count - 1] }
   }
 
-  private let folder: Folder
+  private let directory: Directory
   private let name: String
   private let segmentSize: Int
   private var segments: [Segment] = []
@@ -31,16 +31,18 @@ final class SegmentedLog {
   private(set) var tornBytes = 0
 
   /// Opens the log, removes a torn write at its end, and passes each readable record to `take`.
-  init(_ name: String, in folder: Folder, segmentSize: Int, take: ([UInt8]) throws -> Void) throws {
-    (self.name, self.folder, self.segmentSize) = (name, folder, segmentSize)
-    segments = try folder.names().compactMap { file in
+  init(_ name: String, in directory: Directory, segmentSize: Int, take: ([UInt8]) throws -> Void) throws {
+    self.name = name
+    self.directory = directory
+    self.segmentSize = segmentSize
+    segments = try directory.names().compactMap { file in
       guard let position = UInt64(file.dropFirst(name.count + 1).dropLast(4), radix: 16), position < 1 << 62 else {
         return nil
       }
       return file == fileName(Int(position)) ? Segment(first: Int(position)) : nil
     }
     // Without this file, some discarded records come back.
-    let stored = try folder.read(name + ".first").map { try? Frame.unwrap($0, as: "FLWF", limit: 32) }
+    let stored = try directory.read(name + ".first").map { try? Frame.unwrap($0, as: "FLWF", limit: 32) }
     first =
       stored.map { $0.flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? segments.first?.first ?? 0 } ?? 0
     end = first
@@ -54,7 +56,7 @@ final class SegmentedLog {
     let start = segments[place].first
     isDamaged = place == 0 ? start > first : start != end
     guard !isDamaged else { return }
-    let bytes = try folder.read(fileName(start)) ?? []
+    let bytes = try directory.read(fileName(start)) ?? []
     let (contents, ending) = SegmentFormat.read(bytes, from: start)
     segments[place].offsets += contents.map(\.upperBound)
     for (position, content) in zip(start..., contents) where position >= first {
@@ -65,7 +67,7 @@ final class SegmentedLog {
     isDamaged = ending == .damaged || ending == .torn && !isLast
     if !isDamaged { tornBytes = bytes.count - segments[place].size }
     // The program relies on what it finds, but a killed process may have left it only in the page cache.
-    if isLast { try File(folder[fileName(start)]).truncate(to: isDamaged ? bytes.count : segments[place].size) }
+    if isLast { try File(directory[fileName(start)]).truncate(to: isDamaged ? bytes.count : segments[place].size) }
   }
 
   func append(_ content: [UInt8]) throws(StorageError) {
@@ -73,8 +75,8 @@ final class SegmentedLog {
     if segments.last.map({ $0.size >= segmentSize }) ?? true {
       try sync()
       segments.append(Segment(first: end))
-      tail = try File(folder[fileName(end)])
-      try folder.sync()
+      tail = try File(directory[fileName(end)])
+      try directory.sync()
     }
     let before = unwritten.count
     SegmentFormat.append(content, at: end, durable: durable, to: &unwritten)
@@ -85,7 +87,7 @@ final class SegmentedLog {
 
   func sync() throws(StorageError) {
     guard !unwritten.isEmpty, let last = segments.last?.first else { return }
-    if tail == nil { tail = try File(folder[fileName(last)]) }
+    if tail == nil { tail = try File(directory[fileName(last)]) }
     try tail?.append(unwritten[...])
     try tail?.sync()
     (unwritten, durable) = ([], end)
@@ -98,7 +100,7 @@ final class SegmentedLog {
     if var last = segments.popLast() {
       last.offsets.removeLast(last.end - position)
       segments.append(last)
-      try File(folder[fileName(last.first)]).truncate(to: last.size)
+      try File(directory[fileName(last.first)]).truncate(to: last.size)
     }
     if position < first { try store(first: position) }
     (end, durable, isDamaged) = (position, position, false)
@@ -117,14 +119,14 @@ final class SegmentedLog {
   }
 
   private func store(first position: Int) throws(StorageError) {
-    try folder.replace(name + ".first", with: Frame.wrap(Array("\(position)".utf8), as: "FLWF", level: 0))
+    try directory.replace(name + ".first", with: Frame.wrap(Array("\(position)".utf8), as: "FLWF", level: 0))
     first = position
   }
 
   private func removeDiscarded() throws(StorageError) {
     while segments.count > 1, segments[1].first <= first {
       let file = fileName(segments.removeFirst().first)
-      try folder.freeingLater(file) { () throws(StorageError) in try folder.discard(file) }
+      try directory.freeingLater(file) { () throws(StorageError) in try directory.discard(file) }
     }
   }
 
@@ -132,7 +134,7 @@ final class SegmentedLog {
   private func removeSegments(from position: Int) throws(StorageError) {
     tail = nil
     while let last = segments.last, last.first >= position {
-      try folder.remove(fileName(segments.removeLast().first))
+      try directory.remove(fileName(segments.removeLast().first))
     }
   }
 

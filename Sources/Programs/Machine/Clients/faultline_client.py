@@ -1,4 +1,4 @@
-"""The frame of a client that reads Faultline's operations as JSON lines. docs/clients.md explains it.
+"""The frame of a client that reads Faultline's operations as JSON lines. docs/how-to/clients.md explains it.
 
 A subclass of `Client` has a few methods of a key-value store, whose keys and values are texts. The operations of the workloads are built
 on these, and a subclass can replace each of them.

@@ -12,19 +12,19 @@ extension MachineSystem: MachineAccess {
     return command
   }
 
-  func dumpCrashes(of process: Int, into folder: String) {
+  func dumpCrashes(of process: Int, into directory: String) {
     let host = hosts[process]
-    host.crashFolder = folder
+    host.crashDirectory = directory
     host.observer.inspectCrash = { [unowned host] in
-      do { host.crashStacks += try $0.dump(into: folder, host.image) } catch { host.crashStacks += "\(error)\n" }
+      do { host.crashStacks += try $0.dump(into: directory, host.image) } catch { host.crashStacks += "\(error)\n" }
     }
   }
 
-  func dump(_ process: Int, into folder: String) throws -> String {
+  func dump(_ process: Int, into directory: String) throws -> String {
     let host = hosts[process]
-    try host.disk?.folder.copy(to: "\(folder)/disk")
+    try host.disk?.directory.copy(to: "\(directory)/disk")
     return try (host.virtual?.processes ?? []).reduce(host.crashStacks) {
-      $0 + (try $1.dump(into: folder, host.image))
+      $0 + (try $1.dump(into: directory, host.image))
     }
   }
 }
@@ -33,7 +33,8 @@ private final class UserCommand: HostTask, AttachedCommand {
   /// Empty for a shell.
   private let words: [String]
   private var process: VirtualProcess?
-  private var (output, errors) = ([UInt8](), [UInt8]())
+  private var output = [UInt8]()
+  private var errors = [UInt8]()
   private(set) var end: (code: Int32, reason: String?)?
 
   init(_ words: [String]) { self.words = words }

@@ -67,7 +67,8 @@ enum ProgramAssertion {
       self = refusal("true or false in `condition`")
       return
     }
-    let (property, holds) = ("\(kind): \(name.prefix(200))", isHit && condition == .truth(true))
+    let property = "\(kind): \(name.prefix(200))"
+    let holds = isHit && condition == .truth(true)
     if isHit, !holds, kind != "sometimes" {
       self = .broken(property: property, detail: Self.evidence(in: body))
     } else {

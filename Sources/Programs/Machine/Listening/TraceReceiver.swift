@@ -40,7 +40,8 @@ final class TraceReceiver: HostTask {
 
   private func listen(on stack: inout NetworkStack) throws -> Int {
     var options = SocketOptions()
-    (options.reusesAddress, options.takesIPv6) = (true, true)
+    options.reusesAddress = true
+    options.takesIPv6 = true
     let socket = stack.open(isStream: true)
     stack.configure(socket, options)
     try stack.bind(socket, to: SocketAddress(ip: SocketAddress.any, port: Self.port))

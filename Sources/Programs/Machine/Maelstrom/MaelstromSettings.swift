@@ -67,9 +67,9 @@ extension MaelstromSettings: ProcessSettings {
       Key(
         "isolated", \.isIsolated, .flag,
         "Whether the nodes have their own files, user and network, as servers do, if the system allows it."
-      ).page("your-own-programs.md#isolation")
+      ).page("how-to/your-own-programs.md#isolation")
       Key(
-        "mounts", \.mounts, .mounts, "Further files and folders of the real machine that isolated nodes can read."
+        "mounts", \.mounts, .mounts, "Further files and directories of the real machine that isolated nodes can read."
       )
       .written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
@@ -122,10 +122,10 @@ extension MaelstromSettings: ProcessSettings {
     return settings
   }
 
-  package func portable(in folder: String) -> MaelstromSettings {
+  package func portable(in directory: String) -> MaelstromSettings {
     func portable(_ program: Program) -> Program {
       var program = program
-      program.command.words = CommandWords.portable(program.command.words, in: folder)
+      program.command.words = CommandWords.portable(program.command.words, in: directory)
       return program
     }
     var settings = self
@@ -139,10 +139,10 @@ extension MaelstromSettings: ProcessSettings {
 
   /// Returns the kind of machine of each node. All have the same one.
   private func machines(in cluster: MachineCluster) -> [MachineHost.Kind] {
-    if isRealTime { return Array(repeating: .realTime(RunFolder(), RealTimeMachine.Start()), count: nodes.count) }
+    if isRealTime { return Array(repeating: .realTime(RunDirectory(), RealTimeMachine.Start()), count: nodes.count) }
     guard programs.allSatisfy(\.isIsolated), VirtualMachine.isolationObstacle == nil,
-      let mounts = MachineImage.mounts(showing: Set(programs).flatMap { $0.wholeCommand.realFolders + $0.mounts })
-    else { return Array(repeating: .shared(RunFolder()), count: nodes.count) }
+      let mounts = MachineImage.mounts(showing: Set(programs).flatMap { $0.wholeCommand.realDirectories + $0.mounts })
+    else { return Array(repeating: .shared(RunDirectory()), count: nodes.count) }
     return nodes.enumerated().map {
       let image = MachineImage(name: $1, hosts: [($1, cluster.ip(of: $0))], mounts: mounts)
       return .isolated { _ in image }

@@ -17,7 +17,7 @@ struct SettleContext {
 }
 
 /// Ends a run of real programs on a condition. After the planned duration, it extends the run until the faults have healed, the system
-/// has settled, and the verification is complete. docs/verdicts.md describes the phases.
+/// has settled, and the verification is complete. docs/reference/verdicts.md describes the phases.
 ///
 /// It only records observations in a `SettleReport`, and decides no verdict.
 final class RunPhases {

@@ -147,7 +147,8 @@ final class ClusterLife {
 
   /// Returns whether the stage has changed.
   private func advance(stage index: Int, telling observer: MachineObserver) -> Bool {
-    let (stage, nodes) = (stages[index], present(in: stages[index]))
+    let stage = stages[index]
+    let nodes = present(in: stages[index])
     switch stage.state {
     case .waiting where stage.after.allSatisfy { stages[$0].state == .done }:
       stages[index].state = .starting

@@ -7,7 +7,7 @@ struct ContainerSettings: Hashable, Sendable {
   var source: String?
   var entrypoint: [String]?
   var user: String?
-  var folder: String?
+  var directory: String?
   var volumes: [Volume] = []
   var temporary: [String] = []
 
@@ -18,17 +18,17 @@ struct ContainerSettings: Hashable, Sendable {
   static var keys: [Key<Self>] {
     Key(
       "image", \Self.source, .image,
-      "A container image: a reference, or the path of an OCI folder, an archive of `docker save` or a root folder."
-    ).page("images.md")
+      "A container image: a reference, or the path of an OCI directory, an archive of `docker save` or a root directory."
+    ).page("how-to/images.md")
     Key("entrypoint", \Self.entrypoint, .list("a program and its arguments"), "The words before `command`.")
       .otherwise("that of the image")
     Key("user", \Self.user, .text, "The user of all commands in the image: `postgres` or `999:999`.")
       .otherwise("that of the image")
-    Key("workdir", \Self.folder, .text, "Their working folder.").otherwise("that of the image")
+    Key("workdir", \Self.directory, .text, "Their working directory.").otherwise("that of the image")
     Key(
       "volumes", \Self.volumes, .volumes,
       "Further volumes of the image: `[/var/lib/app, \"logs:/logs\", \"./app.conf:/etc/app.conf:ro\"]`."
-    ).written { !$0.volumes.isEmpty }.otherwise("none").page("images.md#files")
+    ).written { !$0.volumes.isEmpty }.otherwise("none").page("how-to/images.md#files")
     Key("tmpfs", \Self.temporary, .list("absolute paths"), "Folders of the image that are in memory.")
       .written { !$0.temporary.isEmpty }.otherwise("none")
   }
@@ -59,7 +59,7 @@ extension Format<String> {
   static let image = Format(
     read: { field throws(ScenarioError) in
       let source = imageSource(
-        try field.text("an image, such as redis:7 or ./redis.tar"), in: field.value.place.folder)
+        try field.text("an image, such as redis:7 or ./redis.tar"), in: field.value.place.directory)
       if let path = imagePath(of: source) { try TrustBoundary.current.authorize(path, namedBy: field) }
       return source
     },
@@ -86,7 +86,7 @@ extension Volume {
     self.isReadOnly = isReadOnly
     source = parts.first ?? ""
     guard source.hasPrefix(".") || isReal else { return }
-    source = try TrustBoundary.current.authorize(absolutePath(source, in: field.value.place.folder), namedBy: field)
+    source = try TrustBoundary.current.authorize(absolutePath(source, in: field.value.place.directory), namedBy: field)
   }
 
   fileprivate var text: String { (source.isEmpty ? "" : source + ":") + target + (isReadOnly ? ":ro" : "") }

@@ -84,8 +84,9 @@ final class LineClient: HostRole {
 
   /// - Parameter first: the server of the first operation, if that is not the client's usual one.
   private func start(for first: String? = nil, on host: MachineHost) throws {
-    var (program, command) = (settings.program, settings.client.command ?? .list([]))
-    let searchPath = [program.wholeEnvironment["PYTHONPATH"], MachineImage.workingFolder]
+    var program = settings.program
+    var command = settings.client.command ?? .list([])
+    let searchPath = [program.wholeEnvironment["PYTHONPATH"], MachineImage.workingDirectory]
     program.environment["PYTHONPATH"] = searchPath.compactMap(\.self).joined(separator: ":")
     program.environment["FAULTLINE_SERVER"] = program.environment["FAULTLINE_SERVER"] ?? first ?? server(on: host)
     program.environment["FAULTLINE_OPTIONS"] = Value.map(settings.client.options.mapValues(Value.text)).json
@@ -103,7 +104,8 @@ final class LineClient: HostRole {
     if process == nil { try start(for: call.operation.server, on: host) }
     guard let process else { return }
     var call = call
-    let (operation, workload) = (call.operation, plan.operations.base)
+    let operation = call.operation
+    let workload = plan.operations.base
     call.argument = memory.argument(of: operation)
     call.deadline = host.clock + (call.probe?.timeout ?? plan.timeout)
     call.server = operation.server ?? server(on: host)

@@ -37,7 +37,8 @@ final class NameServer: HostTask {
 
   /// nil if the query is malformed.
   private static func answer(to query: [UInt8], _ hosts: [(name: String, ip: UInt32)]) -> [UInt8]? {
-    var (labels, rest) = ([String](), query.dropFirst(headerSize))
+    var labels = [String]()
+    var rest = query.dropFirst(headerSize)
     while let length = rest.popFirst().map(Int.init), length > 0 {
       labels.append(String(decoding: rest.prefix(length), as: UTF8.self))
       rest = rest.dropFirst(length)

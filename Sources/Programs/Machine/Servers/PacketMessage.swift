@@ -60,7 +60,8 @@ package struct PacketMessage: WireMessage {
       SocketAddress(ip: UInt32(truncatingIfNeeded: word >> 16), port: UInt16(truncatingIfNeeded: word))
     }
     let kind: Packet.Kind = try reader.value(expected: "a kind of packet")
-    let (source, destination) = (try reader.word64(), try reader.word64())
+    let source = try reader.word64()
+    let destination = try reader.word64()
     var packet = Packet(kind, from: address(source), to: address(destination), connection: try reader.word64())
     packet.timeToLive = UInt8(truncatingIfNeeded: source >> 48)
     packet.typeOfService = UInt8(truncatingIfNeeded: destination >> 48)

@@ -2,7 +2,7 @@ import CFaultlineClients
 import FaultlineLanguage
 import FaultlineWorkloads
 
-/// The clients that come with Faultline. Their programs are in the folder `Clients`.
+/// The clients that come with Faultline. Their programs are in the directory `Clients`.
 enum ReadyClient: String, CaseIterable, Sendable {
   case etcd, http, mariadb, mongodb, mysql, nats, postgres, redis, zookeeper
 

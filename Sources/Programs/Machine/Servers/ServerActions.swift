@@ -139,7 +139,8 @@ extension OperatorStep {
   /// A list of steps such as `[stop, {run: {command: restore}}, start]`.
   fileprivate static func list(_ context: FaultContext) -> Format<[Self]> {
     let formats = Kind.allCases.map { (name: $0.rawValue, format: format($0, context, isAlone: false)) }
-    let (names, words) = (formats.map(\.name), ["stop", "start", "retire"])
+    let names = formats.map(\.name)
+    let words = ["stop", "start", "retire"]
     let maps = formats.map { ScenarioSchema.map("A step.", required: [$0.name], [($0.name, $0.format.schema)]) }
     return Format(
       read: { field throws(ScenarioError) in
@@ -224,7 +225,7 @@ private struct SingleStep<Name: StepName>: ServerAction {
   static func keys(_ context: FaultContext) -> [Key<Self>] {
     let section = OperatorStep.section(Name.kind, context, isAlone: true)
     let format = OperatorStep.format(Name.kind, context, isAlone: true)
-    return [Key(key, \.step, format, section.explanation).listing(section).page("clusters.md#actions")]
+    return [Key(key, \.step, format, section.explanation).listing(section).page("how-to/clusters.md#actions")]
   }
 
   func name(_ hosts: Hosts) -> String {
@@ -249,7 +250,7 @@ private struct Upgrade: ServerAction {
       Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes.").required
       OperatorStep.variantKey(context).within(\Self.start)
       OperatorStep.stopKeys().map { $0.within(\Self.stop) }
-    }.map { $0.page("clusters.md#actions") }
+    }.map { $0.page("how-to/clusters.md#actions") }
   }
 
   func name(_ hosts: Hosts) -> String {
@@ -275,7 +276,7 @@ private struct Steps: ServerAction {
         "do", \.list, OperatorStep.list(context),
         "The steps: `run`, `signal`, `stop`, `start`, `retire`, `files` and `wait`. One without `nodes` is for the node whose turn it is."
       ).required
-    }.map { $0.page("clusters.md#actions") }
+    }.map { $0.page("how-to/clusters.md#actions") }
   }
 
   func name(_ hosts: Hosts) -> String {

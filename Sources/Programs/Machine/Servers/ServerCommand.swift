@@ -124,7 +124,7 @@ struct Placeholders: Sendable {
     }
   }
 
-  /// Files in the working folder, with their texts.
+  /// Files in the working directory, with their texts.
   var files: Format<[String: String]> {
     texts.checked { files, field throws(ScenarioError) in
       guard let name = files.keys.sorted().first(where: { $0.contains("/") || $0.allSatisfy { $0 == "." } }) else {

@@ -9,31 +9,31 @@ import FaultlineWorld
 extension ServerSettings {
   package static func keys(_ nodes: [String]) -> Section<ServerSettings> {
     Section(
-      "Unmodified servers that talk over TCP and UDP, and their clients. See [servers.md](servers.md).",
+      "Unmodified servers that talk over TCP and UDP, and their clients. See [servers.md](../how-to/servers.md).",
       ServerSettings(nodes: nodes)
     ) {
       Program.variantKeys(nodes).keys.map { $0.within(\.program) }
       Key(
         "init", \.initialization, Placeholders(nodes: nodes).command,
         "A command that runs once on the first node, when all nodes are ready. That of a role runs when its own nodes are."
-      ).page("clusters.md#start")
+      ).page("how-to/clusters.md#start")
       Key("ready_within", \.readyWithin, .positiveDuration, "The time that the cluster has to become ready.")
         .written { $0.readyWithin != ServerSettings(nodes: []).readyWithin }
       Key("absent", \.absent, .nodes(nodes), "The nodes that are not there until an action starts them.")
         .written { !$0.absent.isEmpty }.otherwise("none")
-      Key("folder", \.folder, .folder, "The folder that all hosts can read as `/scenario`.").otherwise(
-        "the folder of the scenario")
+      Key("folder", \.directory, .directory, "The directory that all hosts can read as `/scenario`.").otherwise(
+        "the directory of the scenario")
       Key(
         "mounts", \.mounts, .mounts,
-        "Further files and folders of the real machine that all hosts can read, besides `/usr`, `/opt` and `/etc`: `[/home/me/bin]`."
+        "Further files and directories of the real machine that all hosts can read, besides `/usr`, `/opt` and `/etc`: `[/home/me/bin]`."
       ).written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
-        "allow_volumes", \.allowedVolumes, .list("paths", Format<String>.folder.read),
+        "allow_volumes", \.allowedVolumes, .list("paths", Format<String>.directory.read),
         "Host paths besides `folder` from which volumes may come, and which a Compose project may read."
       )
       .written { !$0.allowedVolumes.isEmpty }.otherwise("none")
-      Key("templates", \.templateFolder, .text, "The folder of test templates, as the nodes see it.")
-        .otherwise("that of the images").page("existing-tests.md#test-templates")
+      Key("templates", \.templateDirectory, .text, "The directory of test templates, as the nodes see it.")
+        .otherwise("that of the images").page("how-to/existing-tests.md#test-templates")
       Key("template", \.template, .text, "The name of the template that runs, or `none`.").otherwise(
         "the seed chooses")
       Key(
@@ -44,7 +44,7 @@ extension ServerSettings {
         .written { $0.limits != MachineLimits() }.listing(MachineLimits.keys)
       Program.clientKey(nodes).within(\.program)
     } check: { settings, fields throws(ScenarioError) in
-      if settings.folder.isEmpty { settings.folder = absolutePath(".", in: fields.place.folder) }
+      if settings.directory.isEmpty { settings.directory = absolutePath(".", in: fields.place.directory) }
       guard settings.absent.count == nodes.count, let absent = fields.optional("absent") else { return }
       throw absent.error("all nodes are absent; expected at least one that is there")
     }
@@ -87,13 +87,14 @@ extension ServerSettings.Program {
   fileprivate static func clientKey(_ nodes: [String]) -> Key<Self> {
     let keys = ServerSettings.Client.keys(nodes)
     return Key("client", \.client, keys.format, keys.explanation)
-      .written { $0.client != ServerSettings.Client() }.listing(keys).page("servers.md#clients")
+      .written { $0.client != ServerSettings.Client() }.listing(keys).page("how-to/servers.md#clients")
   }
 
   /// The keys that a variant can have too.
   static func variantKeys(_ nodes: [String]) -> Section<Self> {
     let placeholders = Placeholders(nodes: nodes)
-    let (leadership, readiness) = (Leadership.keys(placeholders), Readiness.keys(placeholders))
+    let leadership = Leadership.keys(placeholders)
+    let readiness = Readiness.keys(placeholders)
     let health = Health.keys(placeholders)
     return Section("What runs on a node.", Self()) {
       Key(
@@ -117,9 +118,9 @@ extension ServerSettings.Program {
         "Further processes that start and stop with the server, by name: `{exporter: redis_exporter}`."
       ).written { !$0.processes.isEmpty }.otherwise("none")
       Key("ready", \.readiness, readiness.format, readiness.explanation).listing(readiness).otherwise("none")
-        .page("clusters.md#start")
+        .page("how-to/clusters.md#start")
       Key("health", \.health, health.format, health.explanation).listing(health).otherwise("none")
-        .page("compose.md#health-checks")
+        .page("how-to/compose.md#health-checks")
       Key(
         "files", \.files, placeholders.files,
         "Files that are created in `/data` before `setup`, with their texts: `{server.conf: \"id ${number}\"}`. Those of a variant are written when a node starts it."
@@ -138,9 +139,9 @@ extension ServerSettings.Program {
       Key("metrics", \.metrics, Metrics.keys.format, Metrics.keys.explanation).listing(Metrics.keys).otherwise(
         "none"
       )
-      .page("listening.md#metrics")
+      .page("how-to/server-telemetry.md#metrics")
       Key("traces", \.exportsTraces, .flag, "Whether the node has a receiver for OTLP/HTTP on port 4318.")
-        .written { $0.exportsTraces }.page("listening.md#traces")
+        .written { $0.exportsTraces }.page("how-to/server-telemetry.md#traces")
       Key("leader", \.leader, leadership.format, leadership.explanation).listing(leadership)
         .otherwise("none")
       Key(
@@ -232,7 +233,7 @@ extension ServerSettings.Client {
         "The nodes or roles that clients ask."
       ).otherwise("all, or those of the client's role")
       Key("ready", \.ready, .word, "A client that comes with Faultline, such as `etcd`, `postgres` or `redis`.")
-        .page("clients.md")
+        .page("how-to/clients.md")
       Key("image", \.image, .image, "The container image of the clients.").otherwise(
         "that of the servers, but none with `ready`")
       Key("options", \.options, .texts, "The options of a client that stays alive: `{isolation: read committed}`.")
@@ -249,7 +250,7 @@ extension ServerSettings.Client {
       Key(
         "command", \.command, Placeholders(nodes: nodes).command,
         "A program that runs on each client. It reads operations and writes their outcomes, or with the workload `own` writes its history."
-      ).page("clients.md")
+      ).page("how-to/clients.md")
     } check: { client, fields throws(ScenarioError) in
       if client.ready != nil,
         let other = (["command"] + OperationCommand.functions.map { "\($0.name)" }).compactMap(fields.optional)
@@ -298,9 +299,9 @@ extension OperationCommand {
 }
 
 extension Format<String> {
-  fileprivate static let folder = Format(
+  fileprivate static let directory = Format(
     read: { field throws(ScenarioError) in
-      let path = absolutePath(try field.text("a folder"), in: field.value.place.folder)
+      let path = absolutePath(try field.text("a directory"), in: field.value.place.directory)
       try TrustBoundary.current.authorize(path, namedBy: field)
       return path
     },
@@ -349,7 +350,7 @@ extension Format<[String]> {
 
   static let mounts = list("absolute paths") { field throws(ScenarioError) in
     let expected =
-      "an absolute path outside of /usr, /opt, /etc, /tmp, /data and the other folders that every host has"
+      "an absolute path outside of /usr, /opt, /etc, /tmp, /data and the other directories that every host has"
     let path = try field.text(expected)
     guard MachineImage.canMount(at: path), !(path + "/").hasPrefix("/scenario/") else {
       throw field.mismatch(expected: expected)

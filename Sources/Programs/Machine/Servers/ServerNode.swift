@@ -128,7 +128,9 @@ final class ServerNode: HostRole {
       host.observer.news.append(.killed)
       host.note("the server has not stopped in time, and is killed")
     }
-    (processes, phase, leadsSince) = ([], .stopped, nil)
+    processes = []
+    phase = .stopped
+    leadsSince = nil
   }
 
   private func follow(_ place: Int, on host: MachineHost) throws {
@@ -156,8 +158,13 @@ final class ServerNode: HostRole {
     let hasWorked = phase == .running && name == nil && end == .exited(0) && isJob
     if hasWorked, settings.onExit == .restart, settings.readiness?.settlingTime != nil { host.life.settle(host) }
     if hasWorked, [.finish, .retry].contains(settings.onExit) {
-      (processes, phase, host.hasFinished) = ([], .finished, true)
-      (check, lateCheck, leaderCheck, healthCheck) = (nil, nil, nil, nil)
+      processes = []
+      phase = .finished
+      host.hasFinished = true
+      check = nil
+      lateCheck = nil
+      leaderCheck = nil
+      healthCheck = nil
       host.statements.finish =
         "\(end)" + (host.recentOutput.last.map { " after writing “\($0.prefix(300))”" } ?? "")
       return host.note("the command has finished")
@@ -340,7 +347,10 @@ final class ServerNode: HostRole {
     case .new, .settingUp, .finished: processes = []
     case .running: for (_, process) in processes { send(stop.signal, to: process, on: host) }
     }
-    (check, lateCheck, leaderCheck, healthCheck) = (nil, nil, nil, nil)
+    check = nil
+    lateCheck = nil
+    leaderCheck = nil
+    healthCheck = nil
     phase = .stopping(killsAt: host.clock + stop.within)
     host.wake()
   }

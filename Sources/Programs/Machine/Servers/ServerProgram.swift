@@ -91,7 +91,7 @@ extension ServerSettings {
       program.isClient = true
       program.hostname = nil
       program.container = ContainerSettings(source: client.image ?? (client.ready == nil ? container.source : nil))
-      if client.ready != nil, client.image != nil { program.container.folder = MachineImage.workingFolder }
+      if client.ready != nil, client.image != nil { program.container.directory = MachineImage.workingDirectory }
       return program
     }
 
@@ -132,7 +132,7 @@ extension ServerSettings {
         return expanded
       }
       expanded.account = account
-      expanded.folder = container.folder ?? image.folder
+      expanded.directory = container.directory ?? image.directory
       expanded.environment["HOME"] = expanded.environment["HOME"] ?? account.home
       return expanded
     }

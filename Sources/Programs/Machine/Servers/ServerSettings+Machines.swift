@@ -9,7 +9,7 @@ extension ServerSettings {
     nodes.indices.map(program(of:)) + variants.flatMap(\.programs) + clients.map(\.program)
   }
 
-  /// The sources of the folders that one node can change and another one can read.
+  /// The sources of the directories that one node can change and another one can read.
   private var sharedVolumes: Set<String> {
     let uses = nodes.indices.flatMap { node in program(of: node).container.volumes.map { (node: node, volume: $0) }
     }
@@ -35,12 +35,13 @@ extension ServerSettings {
     order.volumes = program.container.volumes
     for path in mounts {
       var volume = Volume(path)
-      (volume.source, volume.isReadOnly) = (resolvedPath(path) ?? path, true)
+      volume.source = resolvedPath(path) ?? path
+      volume.isReadOnly = true
       order.volumes.append(volume)
     }
     order.shared = sharedVolumes
     order.temporary = program.container.temporary
-    order.workingFolder = program.container.folder ?? order.image.folder
+    order.workingDirectory = program.container.directory ?? order.image.directory
     var machine = MachineImage(name: name, hosts: hosts, mounts: scenario, privileges: privileges)
     machine.container = try ContainerFiles.of(order)
     return machine
@@ -49,7 +50,7 @@ extension ServerSettings {
   /// Checks all host paths from which a machine is made, whichever key or default they come from.
   private func checkPrivileges(of program: Program) throws {
     guard let privileges else { return }
-    var paths = [folder] + mounts
+    var paths = [directory] + mounts
     paths += program.container.volumes.filter(\.isReal).map(\.source)
     if let image = program.container.source.flatMap(imagePath) { paths.append(image) }
     guard let denied = paths.first(where: { !privileges.allows($0) }) else { return }
@@ -60,12 +61,12 @@ extension ServerSettings {
   private func scenarioMounts(for program: Program) -> [MachineImage.Mount] {
     let hasImage = program.container.source != nil
     if privileges != nil, hasImage, !program.isClient { return [] }
-    return [MachineImage.Mount(folder, at: "/scenario", hidesCredentials: hasImage || privileges != nil)]
+    return [MachineImage.Mount(directory, at: "/scenario", hidesCredentials: hasImage || privileges != nil)]
   }
 
   func checkContainers(_ cluster: Field) throws(ScenarioError) {
     let granted = TrustBoundary.current.privileges?.paths ?? []
-    let allowed = ([folder] + allowedVolumes + granted).compactMap { resolvedPath($0) }
+    let allowed = ([directory] + allowedVolumes + granted).compactMap { resolvedPath($0) }
     for container in allPrograms.map(\.container) {
       guard container.source != nil || container == ContainerSettings() else {
         throw cluster.error(
@@ -73,7 +74,7 @@ extension ServerSettings {
       }
       for volume in container.volumes where volume.isReal && !allowed.contains(where: volume.source.isWithin) {
         throw cluster.error(
-          "the volume \(volume.source) is outside of \(folder); allow it with --set cluster.server.allow_volumes=\(volume.source)"
+          "the volume \(volume.source) is outside of \(directory); allow it with --set cluster.server.allow_volumes=\(volume.source)"
         )
       }
     }
@@ -115,19 +116,19 @@ extension ServerSettings {
   /// It brings the images into the cache.
   package var obstacle: String? {
     if let reason = VirtualMachine.isolationObstacle {
-      return "servers cannot run here, because \(reason); docs/servers.md says how to allow this in a container"
+      return "servers cannot run here, because \(reason); docs/how-to/servers.md says how to allow this in a container"
     }
     if allPrograms.contains(where: { $0.container.source != nil }), let reason = VirtualMachine.overlayObstacle {
       return "images cannot run here, because \(reason); `faultline doctor` has the remedy"
     }
-    if let path = ([folder] + mounts).first(where: { !CommandWords.exists($0) }) {
+    if let path = ([directory] + mounts).first(where: { !CommandWords.exists($0) }) {
       return "\(path) does not exist, and the hosts are to read it"
     }
     // Only a plain word is certain to be a file, and only a client is certain not to create it.
     let scripts = clients.compactMap { $0.client.command?.words.dropFirst().first }.filter {
       $0.hasPrefix("/scenario/")
     }
-    for path in scripts.map({ folder + $0.dropFirst("/scenario".count) }) {
+    for path in scripts.map({ directory + $0.dropFirst("/scenario".count) }) {
       guard !path.contains("${"), !CommandWords.exists(path) else { continue }
       return "there is no file \(path), and the clients are to run it"
     }
@@ -170,13 +171,13 @@ extension ServerSettings {
         return "the image \(source) has no program \(quoted(name, limit: 200))"
       }
       // The setup command may create it.
-      if program.setup != nil, name.hasPrefix("./") || name.hasPrefix(MachineImage.workingFolder) { continue }
+      if program.setup != nil, name.hasPrefix("./") || name.hasPrefix(MachineImage.workingDirectory) { continue }
       if name.hasPrefix("/scenario/") {
-        return "there is no executable file \(folder + name.dropFirst("/scenario".count)); build it first"
+        return "there is no executable file \(directory + name.dropFirst("/scenario".count)); build it first"
       }
       if let privileges, name.isWithin("/opt"), !privileges.allows(name) { return privileges.denial(of: "/opt") }
       return name.contains("/")
-        ? "hosts find no program \(name); they can read /usr, /opt, their `mounts`, and the folder of the scenario as /scenario"
+        ? "hosts find no program \(name); they can read /usr, /opt, their `mounts`, and the directory of the scenario as /scenario"
         : "there is no program \(quoted(name)) in \(path); install it"
     }
     return nil

@@ -22,12 +22,12 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   var initialization: ServerCommand?
   var readyWithin = Nanoseconds.seconds(120)
   var absent: [NodeID] = []
-  var folder = ""
+  var directory = ""
   var mounts: [String] = []
   var allowedVolumes: [String] = []
   package var privileges: Privileges?
   package var secrets = Secrets()
-  var templateFolder: String?
+  var templateDirectory: String?
   /// The name of one template, or `none`; nil if the seed chooses.
   var template: String?
   package internal(set) var notes: [String] = []
@@ -92,7 +92,7 @@ extension ServerSettings: ProcessSettings {
 
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
     // The cluster need not have a section of its own.
-    if folder.isEmpty { folder = absolutePath(".", in: field.value.place.folder) }
+    if directory.isEmpty { directory = absolutePath(".", in: field.value.place.directory) }
     let settings = try Program.keys(nodes).read(field, over: program)
     own[node.index] = settings == program ? nil : settings
     var earlier = Set(settings.dependencies.keys)
@@ -145,7 +145,7 @@ extension ServerSettings: ProcessSettings {
 
   package func portable(in place: String) -> ServerSettings {
     var settings = self
-    settings.folder = relativePath(folder, from: place)
+    settings.directory = relativePath(directory, from: place)
     let fixedPaths = (allowedVolumes + mounts).compactMap { resolvedPath($0) }
     settings.privileges?.paths = (privileges?.paths ?? []).map {
       fixedPaths.contains($0) ? $0 : relativePath($0, from: place)
@@ -278,7 +278,8 @@ extension ServerSettings: ProcessSettings {
   }
 
   private func arrivals(of workload: Scenario.WorkloadPlan, namingServers: Bool) -> Arrivals<Generator> {
-    let (servers, client) = (askedNodes, clients[0].client)
+    let servers = askedNodes
+    let client = clients[0].client
     var arrivals = workload.arrivals(nodes: nodes.count) { $0 }
     let isStore = workload.operations.base is Register
     arrivals.source.adapt = { operation, number, choices in

@@ -6,7 +6,7 @@ import FaultlineScenarios
 import FaultlineWorld
 
 /// Decides which commands of a test template run when. All hosts of a run share the object, and those with commands ask it from time to
-/// time. docs/existing-tests.md has the rules.
+/// time. docs/how-to/existing-tests.md has the rules.
 final class TemplateRun {
   typealias Command = TestTemplate.Command
 
@@ -36,7 +36,9 @@ final class TemplateRun {
   private var running: [(command: Command, job: Job)] = []
   private var started: [Command] = []
   private var givesUpAt = Instant.never
-  private var (isSetUp, hasLostCommand, hasSucceeded) = (false, false, false)
+  private var isSetUp = false
+  private var hasLostCommand = false
+  private var hasSucceeded = false
 
   /// nil if there are no templates.
   init?(_ templates: [TestTemplate], in scenario: Scenario, seed: UInt64) {

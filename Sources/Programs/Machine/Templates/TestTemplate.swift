@@ -2,7 +2,7 @@ import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem
 
-/// The commands in the folders of one name on all nodes, in the layout of the test templates of Antithesis.
+/// The commands in the directories of one name on all nodes, in the layout of the test templates of Antithesis.
 struct TestTemplate {
   /// The beginning of a command's name.
   enum Kind: String, CaseIterable {
@@ -26,7 +26,7 @@ struct TestTemplate {
     var name: String { path.split(separator: "/").suffix(2).joined(separator: "/") }
   }
 
-  static let usualFolder = "/opt/antithesis/test/v1"
+  static let usualDirectory = "/opt/antithesis/test/v1"
 
   let name: String
   let commands: [Command]
@@ -36,19 +36,19 @@ extension ServerSettings {
   /// Those of which a run can use one, in the order of their names.
   func templates() throws -> [TestTemplate] {
     guard template != "none" else { return [] }
-    let folder = templateFolder ?? TestTemplate.usualFolder
+    let directory = templateDirectory ?? TestTemplate.usualDirectory
     var commands: [String: [TestTemplate.Command]] = [:]
-    for node in nodes.indices where templateFolder != nil || program(of: node).container.source != nil {
+    for node in nodes.indices where templateDirectory != nil || program(of: node).container.source != nil {
       let image = try machine(for: program(of: node))
-      for name in image.names(in: folder) where name == template ?? name {
-        for file in image.names(in: "\(folder)/\(name)") where !file.hasPrefix("helper_") {
-          guard let command = try Self.command(file, in: "\(folder)/\(name)", of: image, on: node) else { continue }
+      for name in image.names(in: directory) where name == template ?? name {
+        for file in image.names(in: "\(directory)/\(name)") where !file.hasPrefix("helper_") {
+          guard let command = try Self.command(file, in: "\(directory)/\(name)", of: image, on: node) else { continue }
           commands[name, default: []].append(command)
         }
       }
     }
-    guard !commands.isEmpty || template == nil && templateFolder == nil else {
-      throw ProcessError(description: "no node has a test command in \(folder)/\(template ?? "*")")
+    guard !commands.isEmpty || template == nil && templateDirectory == nil else {
+      throw ProcessError(description: "no node has a test command in \(directory)/\(template ?? "*")")
     }
     return try commands.sorted { $0.key < $1.key }.map { name, commands in
       guard commands.contains(where: { $0.kind.isDriver || $0.kind == .anytime }) else {
@@ -61,11 +61,12 @@ extension ServerSettings {
     }
   }
 
-  /// nil for a folder, and for a file of data.
-  private static func command(_ file: String, in folder: String, of image: MachineImage, on node: Int) throws
+  /// nil for a directory, and for a file of data.
+  private static func command(_ file: String, in directory: String, of image: MachineImage, on node: Int) throws
     -> TestTemplate.Command?
   {
-    let (path, kind) = ("\(folder)/\(file)", TestTemplate.Kind.allCases.first { file.hasPrefix($0.rawValue) })
+    let path = "\(directory)/\(file)"
+    let kind = TestTemplate.Kind.allCases.first { file.hasPrefix($0.rawValue) }
     guard let real = image.realPath(of: path), !CommandWords.exists(real + "/.") else { return nil }
     switch (kind, CommandWords.isProgram(real)) {
     case (let kind?, true): return TestTemplate.Command(kind: kind, node: node, path: path)

@@ -75,7 +75,8 @@ struct IncidentRecord {
         series.metric == .latency ? HumanFormat.duration(value) : HumanFormat.percent(Double(value) / 10_000)
       }
       let whose = series.subject == subject ? "" : " of \(names[series.subject.index])"
-      let (value, limit) = (observation.value, observation.limit)
+      let value = observation.value
+      let limit = observation.limit
       let side = value > limit ? "above" : value < limit ? "below" : "at"
       let name = series.metric.cause == nil ? "\(series.metric)" : "failed calls"
       return "\(name)\(whose) \(figure(value)), \(side) \(figure(limit))"

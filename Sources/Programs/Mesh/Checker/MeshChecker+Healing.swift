@@ -151,7 +151,8 @@ extension MeshChecker {
   private mutating func compareLessons(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
     guard program.heals else { return }
     let lessons = program.healing.learning.lessons
-    var (known, content) = (Digest(), Digest())
+    var known = Digest()
+    var content = Digest()
     lessons.known.fold(into: &known)
     lessons.fold(into: &content)
     guard let other = healing.lessons[known] else {

@@ -158,7 +158,8 @@ public struct MeshChecker: Checker {
 
   /// Compares what the node believed with what it believes now. Both are ascending, so one pass is enough.
   private mutating func compare(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
-    let (before, after) = (views[process].deviations, program.members.deviations)
+    let before = views[process].deviations
+    let after = program.members.deviations
     views[process].deviations = after
     var next = 0
     for update in after {

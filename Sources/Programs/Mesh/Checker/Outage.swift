@@ -26,7 +26,8 @@ struct Outage {
     func evidence(_ isFailure: Bool, for share: Double) -> Double {
       Elementary.logarithm(isFailure ? share / usual : (1 - share) / (1 - usual))
     }
-    let (rise, fall) = (evidence(true, for: usual + 0.1), evidence(false, for: usual + 0.1))
+    let rise = evidence(true, for: usual + 0.1)
+    let fall = evidence(false, for: usual + 0.1)
     let count = Double(max(failures.count, 1))
     let threshold = max(Elementary.logarithm(count / Self.errorRate), rise * count * Self.leastShare)
     var found: ClosedRange<Int>?
@@ -41,7 +42,8 @@ struct Outage {
     last = found.upperBound
     // Laplace's rule of succession keeps the share below 1.
     let share = Double(failures[found].count { $0 } + 1) / Double(found.count + 2)
-    let (later, failed) = (failures.count - last - 1, failures[(last + 1)...].count { $0 })
+    let later = failures.count - last - 1
+    let failed = failures[(last + 1)...].count { $0 }
     let forOutage =
       Double(failed) * evidence(true, for: share) + Double(later - failed) * evidence(false, for: share)
     isOver = forOutage <= Elementary.logarithm(Self.errorRate)

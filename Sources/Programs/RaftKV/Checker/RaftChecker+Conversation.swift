@@ -163,7 +163,8 @@ extension RaftChecker {
 
   mutating func checkWord(to peer: Int, _ request: AppendEntries, in version: WireVersion, _ step: Step) {
     guard peer < views[step.process].followers.count else { return }
-    let (previous, entries) = (request.previousIndex, request.entries.count)
+    let previous = request.previousIndex
+    let entries = request.entries.count
     // A leader sends only empty heartbeats to a follower that may not understand the messages that it needs. They are
     // not checked.
     if entries == 0, request.commit == 0, version < .newest {

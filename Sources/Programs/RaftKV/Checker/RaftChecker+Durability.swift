@@ -141,7 +141,8 @@ extension RaftChecker {
   mutating func begin(_ recovered: Recovered<RaftRecord>, _ program: borrowing RaftKV, _ step: Step) {
     views[step.process].crash()
     views[step.process].incarnation += 1
-    let (durable, log) = (views[step.process].disk.durable, views[step.process].log)
+    let durable = views[step.process].disk.durable
+    let log = views[step.process].log
     let disk = RecoveredRaft(recovered)
     let state = disk.state
     // Data that an injected fault has removed is not the server's error. What the server does without it is still
@@ -192,7 +193,8 @@ extension RaftChecker {
   /// begin later, entries are missing (`hasHole`).
   private static func reading(_ disk: RecoveredRaft) -> (base: LogIndex, entries: ArraySlice<Entry>, hasHole: Bool)
   {
-    let (base, records) = (disk.first - 1, disk.entries[...])
+    let base = disk.first - 1
+    let records = disk.entries[...]
     guard let snapshot = disk.snapshot else { return base == 0 ? (0, records, false) : (0, [], true) }
     if base == snapshot.lastIndex { return (base, records, false) }
     guard base < snapshot.lastIndex else { return (snapshot.lastIndex, [], true) }
@@ -205,7 +207,8 @@ extension RaftChecker {
 
   /// Checks that the program starts with the term and the vote that are on its disk.
   private mutating func goesOn(from state: HardState, _ program: borrowing RaftKV, _ step: Step) {
-    let (serverStatus, vote) = (program.serverStatus, program.vote)
+    let serverStatus = program.serverStatus
+    let vote = program.vote
     if serverStatus.term < state.term {
       record(
         RaftInvariant.termMonotonicity, step,

@@ -37,7 +37,8 @@ extension RaftChecker {
     _ reply: VoteReply, to candidate: NodeID, _ program: borrowing RaftKV, _ step: Step
   ) {
     if let request = step.request { checkRestriction(reply, request, to: candidate, step) }
-    let (serverStatus, heardAt) = (views[step.process].serverStatus, views[step.process].heardAt)
+    let serverStatus = views[step.process].serverStatus
+    let heardAt = views[step.process].heardAt
     if serverStatus.role == .leader {
       record(
         RaftInvariant.leaderGrantsNothing, step,

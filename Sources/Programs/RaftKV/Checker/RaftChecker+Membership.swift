@@ -24,7 +24,8 @@ extension RaftChecker {
 
   private func lastSeen(in log: borrowing LogChain, upTo last: LogIndex = .max) -> SeenConfiguration? {
     let end = min(last, log.count)
-    var (found, highest) = (Int?.none, LogIndex(0))
+    var found = Int?.none
+    var highest = LogIndex(0)
     // Later ones usually have higher indices, so that few hashes are compared.
     for place in configurations.indices.reversed() {
       let index = configurations[place].index

@@ -10,7 +10,8 @@ extension RaftChecker {
     snapshots.taken += 1
     snapshots.bytes += UInt64(snapshot.content.count)
     snapshots.bytesSaved += KVSnapshot.bytesSaved(in: snapshot)
-    let (index, log) = (snapshot.lastIndex, views[step.process].log)
+    let index = snapshot.lastIndex
+    let log = views[step.process].log
     // A snapshot from another server covers more than this server has committed, and need not match its log.
     let isOwn = index <= views[step.process].serverStatus.commit
     let fits = log.count >= index && log.term(at: index) == snapshot.lastTerm

@@ -45,7 +45,8 @@ struct RaftStall {
   private func waits(_ leader: (node: Int, raft: Raft)) -> String {
     let who = "\(name(leader.node)) leads term \(leader.raft.term)"
     if let obstacle = obstacles.obstacle(with: leader.node) { return "\(who) and \(obstacle)" }
-    let (commit, last) = (leader.raft.commit, leader.raft.log.lastIndex)
+    let commit = leader.raft.commit
+    let last = leader.raft.log.lastIndex
     guard commit < last else {
       return "\(who) and has committed its whole log, up to entry \(commit); \(silence(leader.node))"
     }

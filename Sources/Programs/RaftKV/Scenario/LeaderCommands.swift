@@ -23,7 +23,7 @@ package struct MembershipCommand: Fault {
       Key(
         key, \.parts, .membership(context),
         "The leader is told to change the membership: `add` makes servers voters, `learn` makes them learners, `remove` removes them, and `turn` removes those that vote and adds those that do not. `abandon` abandons a change that waits for learners. Without a leader, the fault waits for one for at most a second."
-      ).page("raft.md#membership")
+      ).page("reference/raft.md#membership")
     ]
   }
 
@@ -88,7 +88,7 @@ package struct LeadershipTransfer: HostFault {
       Key(
         key, \.hosts, .selector(context),
         "The leader is told to transfer leadership to this server. If several are selected, the one with the longest log takes over."
-      ).page("raft.md#leadership-transfer")
+      ).page("reference/raft.md#leadership-transfer")
     ]
   }
 

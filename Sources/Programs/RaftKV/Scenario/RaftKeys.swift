@@ -22,13 +22,13 @@ extension RaftSettings {
       Key(
         "randomise", \.randomises, .flag,
         "Whether each seed chooses random limits, and random timeouts near the given ones. Some seeds also switch off rules such as `pre_vote`."
-      ).page("search.md")
+      ).page("reference/search.md")
       Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.drawsSnapshots }
-        .page("raft.md#snapshots")
+        .page("reference/raft.md#snapshots")
       Key(
         "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: nobody could decide anything"),
         "The initial voters of the group. The other nodes wait until a membership change adds them."
-      ).otherwise("all").page("raft.md#membership")
+      ).otherwise("all").page("reference/raft.md#membership")
       Key("begin", \.begin, .begin(nodes), "What the servers have stored when the run begins.")
         .written { $0.begin != Begin() }.otherwise("nothing").listing(Begin.keys(nodes))
       Key(
@@ -114,7 +114,7 @@ extension RaftSettings {
   static let wireVersion = Key(
     "wire_version", \RaftSettings.wireVersion, .version,
     "The highest wire version that a server uses for messages to other servers."
-  ).page("raft.md#wire-versions")
+  ).page("reference/raft.md#wire-versions")
 
   /// The settings that can be given for a single node.
   package static let nodeKeys = Section(

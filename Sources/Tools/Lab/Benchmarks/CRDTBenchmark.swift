@@ -55,7 +55,8 @@ struct CRDTBenchmark: BenchmarkGroup {
   {
     let live: UInt64 = 1_000
     var replicas = [a, b].map { Replicator<State>($0, members: [a.node, b.node]) }
-    var (fresh, largest) = (0, 0)
+    var fresh = 0
+    var largest = 0
     for key in 0..<500_000 + live / 2 {
       replicas[0].change(at: .zero) { change(&$0, key, true, $1) }
       if key >= live { replicas[0].change(at: .zero) { change(&$0, key - live, false, $1) } }
@@ -72,7 +73,8 @@ struct CRDTBenchmark: BenchmarkGroup {
   private func text(_ row: String, options: BenchCommand) throws -> Benchmark {
     guard let path = options.editingTrace else { throw ReferenceError(message: "\(row) needs --editing-trace") }
     let trace = try EditingTrace(path)
-    let (library, isTime) = (row.hasSuffix("loro") ? "loro" : "yjs", row.contains("time"))
+    let library = row.hasSuffix("loro") ? "loro" : "yjs"
+    let isTime = row.contains("time")
     var (own, others): ([Double], [Double]) = ([], [])
     for _ in 0..<(isTime ? options.runs : 1) {
       var text = Text()

@@ -70,13 +70,13 @@ final class ReferenceProgram {
 
   private static func findSource(_ name: String) -> URL? { find("Sources/Tools/Lab/Benchmarks/Reference/\(name)") }
 
-  /// Finds a file or a folder in the package from which this executable was built. `.build/…` is below the package's folder.
+  /// Finds a file or a directory in the package from which this executable was built. `.build/…` is below the package's directory.
   static func find(_ path: String) -> URL? {
-    var folder = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
-    while folder.path != "/" {
-      let source = folder.appendingPathComponent(path)
+    var directory = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
+    while directory.path != "/" {
+      let source = directory.appendingPathComponent(path)
       if FileManager.default.fileExists(atPath: source.path) { return source }
-      folder.deleteLastPathComponent()
+      directory.deleteLastPathComponent()
     }
     return nil
   }

@@ -14,10 +14,10 @@ struct ScenarioBenchmark: BenchmarkGroup {
       }
       return Benchmark(name: row, value: median(costs), unit: "CPU s")
     }
-    guard let folder = ReferenceProgram.find(row) else {
-      throw ReferenceError(message: "the folder \(row) was not found")
+    guard let directory = ReferenceProgram.find(row) else {
+      throw ReferenceError(message: "the directory \(row) was not found")
     }
-    let runs = try ScenarioFiles.read([folder.path]).flatMap { file in
+    let runs = try ScenarioFiles.read([directory.path]).flatMap { file in
       (1...3).map { Run(file.scenario, seed: $0, telemetry: .off) }
     }
     let costs = try (0..<options.runs).map { _ in try seconds { for run in runs { _ = try run.perform() } } }

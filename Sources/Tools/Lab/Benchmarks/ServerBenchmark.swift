@@ -9,7 +9,8 @@ struct ServerBenchmark: BenchmarkGroup {
   /// These need etcd and Redis.
   let longRows = ["servers/etcd-idle", "servers/redis"]
 
-  private static let (seconds, operations) = (100, 50_000)
+  private static let seconds = 100
+  private static let operations = 50_000
 
   private static let etcd = """
     duration: \(seconds)s

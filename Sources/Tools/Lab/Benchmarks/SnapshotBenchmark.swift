@@ -56,7 +56,8 @@ struct SnapshotBenchmark: BenchmarkGroup {
     let last = LogIndex(keys) + 1
     let snapshot = Snapshot(lastIndex: last, lastTerm: 1, content: store.snapshot(level: 1))
     var actions = Outbox<Action>()
-    var (leader, follower) = (Self.leader(snapshot, &actions), Self.member(1))
+    var leader = Self.leader(snapshot, &actions)
+    var follower = Self.member(1)
     var under: [(message: Message, isForFollower: Bool)] = []
     var installed: KVStore?
     var restored: KVStore?

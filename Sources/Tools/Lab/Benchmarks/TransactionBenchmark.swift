@@ -34,7 +34,8 @@ struct TransactionBenchmark: BenchmarkGroup {
       return Int(avalanche(state) % UInt64(bound))
     }
     var keys = Array(0..<10)
-    var (writes, lists) = (keys.map { _ in 0 }, keys.map { _ in "" })
+    var writes = keys.map { _ in 0 }
+    var lists = keys.map { _ in "" }
     var open = [[(key: Int, element: Int?)]?](repeating: nil, count: 10)
     var text: [UInt8] = []
     for index in 0..<2 * count {

@@ -86,7 +86,8 @@ extension LinearizabilityPreparation {
         Presence(firstEnd: .min, lastCall: .min, first: -1, last: -1, value: history.initial))
     }
     for item in items.indices {
-      let (call, end) = (items[item].call, items[item].end)
+      let call = items[item].call
+      let end = items[item].end
       let observed = items[item].isOpen ? nil : items[item].effect.observed
       for state in [observed, items[item].effect.written] {
         guard let state else { continue }

@@ -29,7 +29,8 @@ struct LinearizabilityPreparation {
     }
     // The order must not depend on which of two lines with the same time comes first in the file.
     items.sort { left, right in
-      let (a, b) = (history.operations[left.place], history.operations[right.place])
+      let a = history.operations[left.place]
+      let b = history.operations[right.place]
       if left.call != right.call { return left.call < right.call }
       if left.process != right.process {
         return history.processes[Int(left.process)] < history.processes[Int(right.process)]
@@ -164,11 +165,13 @@ struct LinearizabilityPreparation {
   private func endsInOrder() -> [Int32] {
     var ends = items.indices.filter { !items[$0].isOpen }.map { Int32($0) }
     ends.sort { left, right in
-      let (a, b) = (items[Int(left)], items[Int(right)])
+      let a = items[Int(left)]
+      let b = items[Int(right)]
       if a.end != b.end { return a.end < b.end }
       // Operations that ended at the same time can be tried in any order. The order of the log, if it is known,
       // succeeds immediately.
-      let (first, second) = (history.operations[a.place].index, history.operations[b.place].index)
+      let first = history.operations[a.place].index
+      let second = history.operations[b.place].index
       return first != second ? first < second : left < right
     }
     return ends

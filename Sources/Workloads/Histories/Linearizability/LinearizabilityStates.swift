@@ -129,7 +129,8 @@ struct LinearizabilityStates {
   /// Whether appends can lead from `state` to `whole`, which is a state that some operation names. Also true if this is
   /// not known.
   mutating func isPrefix(_ state: Int32, of whole: Int32, _ history: History) -> Bool {
-    let (left, right) = (identities[Int(state)], identities[Int(whole)])
+    let left = identities[Int(state)]
+    let right = identities[Int(whole)]
     if state == whole { return true }
     guard right.kind != .absent else { return false }
     guard left.kind != .absent, left.kind != .undefined, right.kind != .undefined else { return true }

@@ -47,7 +47,8 @@ struct LinearizabilityWitness {
   }
 
   private mutating func take(_ item: Int) -> Bool {
-    let (before, effect) = (Int(search.items[item].before), search.items[item].effect)
+    let before = Int(search.items[item].before)
+    let effect = search.items[item].effect
     guard search.items[item].end >= latestCall, before < 0 || isOrdered[before],
       let next = search.apply(effect, to: state)
     else { return false }

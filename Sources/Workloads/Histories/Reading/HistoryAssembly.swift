@@ -245,12 +245,14 @@ private struct HistoryAssembly {
     _ record: HistoryRecord, _ function: History.Access
   ) -> (key: Value?, value: Value?, expected: Value?) {
     func told(_ datum: Value?) -> Value? { if case .null? = datum { nil } else { datum } }
-    var (key, value) = (record.key, record.value)
+    var key = record.key
+    var value = record.value
     if key == nil, isKeyed {
       if case .list(let pair)? = value, pair.count == 2 {
         (key, value) = (pair[0], pair[1])
       } else if function == .delete {
-        (key, value) = (told(value), nil)
+        key = told(value)
+        value = nil
       }
     }
     if function == .cas, record.expected == nil, case .list(let pair)? = value, pair.count == 2 {

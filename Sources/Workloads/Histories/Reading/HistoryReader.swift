@@ -1,6 +1,6 @@
 import FaultlineNode
 
-/// Reads the events of a history file one by one. docs/histories.md describes the formats.
+/// Reads the events of a history file one by one. docs/how-to/histories.md describes the formats.
 ///
 /// An event is a map in EDN or JSON, or a line of Jepsen's log. The maps stand alone, or all in one list. Events of Jepsen's nemesis
 /// are skipped.
@@ -45,7 +45,8 @@ package struct HistoryReader {
 
   /// The function and the value of each of the first events.
   package func sample() throws(HistoryError) -> [(function: String, value: Value)] {
-    var (ahead, events) = (self, [(function: String, value: Value)]())
+    var ahead = self
+    var events = [(function: String, value: Value)]()
     while events.count < 200, let record = try ahead.next() {
       events.append((record.function, record.value ?? .null))
     }

@@ -104,7 +104,8 @@ extension HistoryScanner {
     guard earlier.count >= 8, position + earlier.count < bytes.count,
       Self.isDelimiter(bytes[position + earlier.count])
     else { return false }
-    let (raw, distance) = (UnsafeRawBufferPointer(bytes), position - earlier.lowerBound)
+    let raw = UnsafeRawBufferPointer(bytes)
+    let distance = position - earlier.lowerBound
     func differs(at place: Int) -> Bool {
       raw.loadUnaligned(fromByteOffset: place, as: UInt64.self)
         != raw.loadUnaligned(fromByteOffset: place &+ distance, as: UInt64.self)

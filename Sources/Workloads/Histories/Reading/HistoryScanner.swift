@@ -177,7 +177,8 @@ struct HistoryScanner {
   /// Consumes a whole number of at most 18 digits; nil if something else follows.
   @inline(__always)
   mutating func plainInteger() -> Int64? {
-    var (end, value) = (position, Int64(0))
+    var end = position
+    var value = Int64(0)
     while end < bytes.count, case let digit = bytes[end] &- UInt8(ascii: "0"), digit < 10 {
       value = value &* 10 &+ Int64(digit)
       end &+= 1

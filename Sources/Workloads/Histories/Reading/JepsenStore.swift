@@ -201,7 +201,8 @@ private struct Fressian {
       if place < cache.count { cache[place] = inner }
       return code == 0xCD ? inner : try value()
     case 0xFE:
-      (cache, structures) = ([], [])
+      cache = []
+      structures = []
       return try value()
     case 0xA0..<0xB0, 0xF0: return try structure(try cached(code == 0xF0 ? count() : code - 0xA0, in: structures))
     case 0xEF:

@@ -75,7 +75,8 @@ struct CycleSearch {
     let anomaly = IsolationAnomaly(shape.anomaly, order)
     let least = shape == .nonadjacent ? 4 : shape == .g2 && order != .none ? 3 : 2
     left = budget
-    var (longest, isCut) = (least, true)
+    var longest = least
+    var isCut = true
     while isCut {
       isCut = false
       for start in starts {
@@ -125,7 +126,8 @@ struct CycleSearch {
     for visit in visits { reached[visit.vertex] = 0 }
     visits.removeAll(keepingCapacity: true)
     visits.append(Visit(vertex: start, shape: .g0, depth: 0, parent: -1, edge: -1))
-    var (place, isCut) = (0, false)
+    var place = 0
+    var isCut = false
     while place < visits.count, left > 0 {
       let visit = visits[place]
       let isAfterRW = visit.edge >= 0 && graph.edges[visit.edge].kind == .rw
@@ -137,7 +139,8 @@ struct CycleSearch {
       }
       for index in graph.edges(from: visit.vertex) {
         let edge = graph.edges[index]
-        let (next, isRW) = (Int(edge.target), edge.kind == .rw)
+        let next = Int(edge.target)
+        let isRW = edge.kind == .rw
         let shape = visit.shape.followed(by: edge.kind, afterRW: isAfterRW)
         left -= 1
         guard edge.order <= scope.order, shape <= scope.shape else { continue }
@@ -164,7 +167,8 @@ struct CycleSearch {
   }
 
   private func path(to visit: Int) -> [Hop] {
-    var (hops, visit) = ([Hop](), visits[visit])
+    var hops = [Hop]()
+    var visit = visits[visit]
     while visit.parent >= 0 {
       hops.append((Int32(visits[visit.parent].vertex), graph.edges[visit.edge].kind, graph.edges[visit.edge].order))
       visit = visits[visit.parent]
@@ -178,7 +182,9 @@ struct CycleSearch {
   /// - Returns: whether one of them has the scope's shape.
   private mutating func keep(_ walk: [Hop], _ scope: Scope) -> Bool {
     left -= walk.count
-    var (open, places, hasShape) = ([Hop](), [Int32: Int](), false)
+    var open = [Hop]()
+    var places = [Int32: Int]()
+    var hasShape = false
     for hop in walk + [walk[0]] {
       if let place = places[hop.from] {
         if keep(cycle: open[place...]) == scope.shape { hasShape = true }
@@ -192,7 +198,8 @@ struct CycleSearch {
   }
 
   private mutating func keep(cycle: ArraySlice<Hop>) -> Shape {
-    var (shape, before) = (Shape.g0, cycle[cycle.endIndex - 1].kind)
+    var shape = Shape.g0
+    var before = cycle[cycle.endIndex - 1].kind
     var hops: [Hop] = []
     for hop in cycle {
       shape = shape.followed(by: hop.kind, afterRW: before == .rw)

@@ -229,7 +229,8 @@ struct Dependencies {
 extension Transactions {
   /// For each transaction, the chain of `previous` that it belongs to, and its position there from 1 on.
   func sessions() -> [(session: Int32, position: Int32)] {
-    var (sessions, count) = ([(session: Int32, position: Int32)](), Int32(0))
+    var sessions = [(session: Int32, position: Int32)]()
+    var count = Int32(0)
     for transaction in transactions {
       if transaction.previous >= 0, case let before = sessions[Int(transaction.previous)] {
         sessions.append((before.session, before.position + 1))

@@ -86,7 +86,8 @@ struct DependencyGraph {
         }
         path.removeLast()
         guard lowest[state] == position else { continue }
-        let (component, size) = (Int32(result.isCyclic.count), stack.count - Int(position))
+        let component = Int32(result.isCyclic.count)
+        let size = stack.count - Int(position)
         var earliest = Int64.max
         for place in Int(position)..<stack.count {
           let member = Int(stack[place])
@@ -130,7 +131,8 @@ struct DependencyGraph {
     }
     var numbers = [Int32](repeating: -1, count: part.members.isEmpty ? 0 : count)
     for (number, vertex) in part.members.enumerated() { numbers[Int(vertex)] = Int32(number) }
-    (part.offsets, part.edges) = ([0], [])
+    part.offsets = [0]
+    part.edges = []
     for vertex in part.members {
       let sorted = edges[edges(from: Int(vertex))].filter { numbers[Int($0.target)] >= 0 }.sorted {
         ($0.target, $0.kind.rawValue, $0.order) < ($1.target, $1.kind.rawValue, $1.order)

@@ -66,7 +66,8 @@ struct DirectAnomalies {
 
   private mutating func check(_ index: Int32, _ counts: [Int32]) {
     let node = history.nodes[Int(index)]
-    let (version, reader) = (history.versions[Int(node.version)], node.reader)
+    let version = history.versions[Int(node.version)]
+    let reader = node.reader
     checkOrigin(of: node.version, readBy: reader)
     if counts[Int(node.version)] > 0 {
       duplicates.insert(index)
@@ -172,7 +173,8 @@ struct DirectAnomalies {
 
   /// The earlier step of the same transaction with which a read does not agree.
   private func contradicted(by read: Transactions.Step) -> Transactions.Step? {
-    var (target, previous) = (read.target, read.previous)
+    var target = read.target
+    var previous = read.previous
     while previous >= 0 {
       let step = history.steps[Int(previous)]
       previous = step.previous

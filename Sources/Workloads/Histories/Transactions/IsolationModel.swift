@@ -1,5 +1,5 @@
 /// What a database promises about its transactions. The names are those of Elle (jepsen-io/elle, `consistency_model.clj`), and
-/// docs/transactions.md has the definitions.
+/// docs/how-to/transactions.md has the definitions.
 package struct IsolationModel: Hashable, Sendable {
   package enum Level: String, Sendable, CaseIterable {
     case readUncommitted = "read-uncommitted"

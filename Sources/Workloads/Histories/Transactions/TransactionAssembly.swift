@@ -133,7 +133,8 @@ private struct TransactionAssembly {
 
   /// Adds the transaction that has `steps`.
   private mutating func end(_ slot: Int, _ outcome: OutcomeKind, ordinal: Int) throws(Malformed) {
-    let (process, place) = (invocations[slot].process, invocations[slot].place)
+    let process = invocations[slot].process
+    let place = invocations[slot].place
     guard history.steps.count + steps.steps.count < 1 << 30, history.count < 1 << 29 else {
       throw Malformed("found more than 500 million transactions; expected fewer", at: place)
     }

@@ -20,7 +20,8 @@ extension Transactions {
     let key = name(ofKey: step.key)
     guard step.kind == .read else { return key }
     guard hasLists else { return "\(key) = \(step.target < 0 ? "nothing" : value(step.target))" }
-    var (elements, node) = ([String](), step.target)
+    var elements = [String]()
+    var node = step.target
     while node >= 0, elements.count < 6 {
       elements.append(value(nodes[Int(node)].version))
       node = nodes[Int(node)].parent
@@ -30,7 +31,8 @@ extension Transactions {
 
   /// - Parameter keys: of a long transaction, only the steps with these keys are shown.
   private func line(_ index: Int32, keys: Set<Int32>) -> Proof.Line {
-    let (transaction, all) = (transactions[Int(index)], steps[steps(of: Int(index))])
+    let transaction = transactions[Int(index)]
+    let all = steps[steps(of: Int(index))]
     let shown = all.count <= 6 ? Array(all) : Array(all.filter { keys.isEmpty || keys.contains($0.key) }.prefix(12))
     var words = shown.map { step in
       if step.kind != .write { return "read \(self.words(read: step))" }
@@ -63,7 +65,9 @@ extension Transactions {
 
   /// - Parameter missed: from the visible writer of a key that its first witness has found absent.
   func proof(of anomaly: IsolationAnomaly, missed: Dependency) -> Proof {
-    let (writer, reader, version) = (missed.from, missed.witnesses.0, missed.versions.earlier)
+    let writer = missed.from
+    let reader = missed.witnesses.0
+    let version = missed.versions.earlier
     let sentence =
       "\(label(reader)) missed \(words(version)), which \(label(writer)) wrote, although \(Self.seen(label(writer), anomaly))"
     return proof(of: anomaly, sentence, [writer, reader])
@@ -97,7 +101,8 @@ extension Transactions {
         hops.indices.min { transactions[Int(hops[$0].from)].call < transactions[Int(hops[$1].from)].call } ?? 0
       let hops = Array(hops[first...] + hops[..<first])
       let edges = hops.indices.map { place in
-        let (hop, to) = (hops[place], hops[(place + 1) % hops.count].from)
+        let hop = hops[place]
+        let to = hops[(place + 1) % hops.count].from
         return known[[hop.from, to]]?.first { $0.kind == hop.kind && $0.order == hop.order }
           ?? Dependency(from: hop.from, to: to, kind: hop.kind)
       }
@@ -115,7 +120,8 @@ extension Transactions {
   }
 
   private func reason(_ edge: Dependency, _ anomaly: IsolationAnomaly) -> String {
-    let (from, to) = (label(edge.from), label(edge.to))
+    let from = label(edge.from)
+    let to = label(edge.to)
     let (earlier, later) = edge.versions
     let verb = hasLists ? "appended" : "wrote"
     switch edge.kind {
@@ -130,7 +136,8 @@ extension Transactions {
     case .rw:
       let read = "\(from) read \(words(earlier)), and missed \(value(later)), which \(to) wrote"
       guard edge.order != .none else { return "\(read) after it had read from the writer of \(value(earlier))" }
-      let (first, second) = (label(edge.witnesses.0), label(edge.witnesses.1))
+      let first = label(edge.witnesses.0)
+      let second = label(edge.witnesses.1)
       return "\(read) (\(first) had \(value(earlier)) before \(second) had \(value(later))"
         + (edge.order == .process ? ", in one process)" : ")")
     }

@@ -108,7 +108,8 @@ struct Visibility {
 
   /// A transaction sees all that reach it by reads and by the order of processes. A vector clock says which these are.
   private mutating func inferFromCauses() {
-    let (sessions, committed) = (history.sessions(), committed)
+    let sessions = history.sessions()
+    let committed = committed
     let width = Int(sessions.map(\.session).max() ?? 0) + 1
     left -= width * history.count
     guard left > 0 else { return }

@@ -111,7 +111,8 @@ struct WrittenSteps {
     var step = Step(kind: kind, key: try Self.code(&scanner, &codes))
     guard try scanner.hasMore(before: "]", since: start), scanner.byte != UInt8(ascii: "(") else { return false }
     if kind == .read, scanner.byte == UInt8(ascii: "[") {
-      let (first, opening) = (elements.count, scanner.position)
+      let first = elements.count
+      let opening = scanner.position
       scanner.position += 1
       let last = recent[step.key]
       if last.key == step.key, scanner.take(again: last.text) { step.known = last.node }

@@ -54,15 +54,15 @@ void note_approximation(const thread *self, const char *format, ...) {
 
 void note_started_files(const thread *self) {
   buffer *paths = &self->machine->lists[VT_STARTED_FILES];
-  char link[48], executable[PATH_MAX] = "", folder[PATH_MAX] = "", words[4096];
+  char link[48], executable[PATH_MAX] = "", directory[PATH_MAX] = "", words[4096];
   snprintf(link, sizeof link, "/proc/%d/exe", self->tid);
   if (readlink(link, executable, sizeof executable - 1) > 0) append(paths, executable, strlen(executable) + 1);
   snprintf(link, sizeof link, "/proc/%d/cwd", self->tid);
-  if (readlink(link, folder, sizeof folder - 2) > 0) strcat(folder, "/");
+  if (readlink(link, directory, sizeof directory - 2) > 0) strcat(directory, "/");
   size_t count = read_proc_file(self->tid, "cmdline", words, sizeof words);
   // An interpreter has its script among the arguments.
   for (size_t start = strlen(words) + 1; start < count; start += strlen(words + start) + 1) {
-    print(paths, "%s%s", words[start] == '/' ? "" : folder, words + start);
+    print(paths, "%s%s", words[start] == '/' ? "" : directory, words + start);
     end_text(paths);
   }
 }

@@ -10,7 +10,7 @@ bool is_disk_device(const vt_machine *machine, dev_t device) { return device == 
 bool is_on_disk(const vt_machine *machine, const open_file *file) {
   if (machine->network) return is_disk_device(machine, file->status.st_dev);
   char path[PATH_MAX + 1];
-  return !strncmp(strcat(path_of(file->copy, path), "/"), machine->folder, strlen(machine->folder));
+  return !strncmp(strcat(path_of(file->copy, path), "/"), machine->directory, strlen(machine->directory));
 }
 
 void report_change(vt_machine *machine, dev_t device, vt_change change) {
@@ -223,14 +223,14 @@ static void end_wait(pending_sync *sync) {
 }
 
 /// `fault` is the result of `begin_action`.
-static int64_t await(thread *self, vt_change change, inode *folder, int64_t fault, int64_t result) {
+static int64_t await(thread *self, vt_change change, inode *directory, int64_t fault, int64_t result) {
   if (fault == WAITS) return WAITS;
   change.error = (int)-fault;
   pending_sync *sync = add_sync(self->machine, change, self, end_wait);
   sync->may_fail = self->call.number != SYS_sync;
   sync->event.res = result;
-  sync->folder = folder;
-  sync->changes = folder ? folder->changes : 0;
+  sync->directory = directory;
+  sync->changes = directory ? directory->changes : 0;
   block(self, SYNC, NEVER);
   return WAITS;
 }
@@ -258,12 +258,12 @@ static int64_t sync_file(thread *self, int descriptor, bool is_data_only) {
   SCOPED_FILE file = borrow(self, descriptor);
   if (file.error || (!S_ISREG(file.status.st_mode) && !S_ISDIR(file.status.st_mode))) return file.error ?: -EINVAL;
   if (!can_sync(self, &file)) return 0;
-  inode *folder = S_ISDIR(file.status.st_mode) ? file.inode : NULL;
+  inode *directory = S_ISDIR(file.status.st_mode) ? file.inode : NULL;
   vt_change change = sync_of(self->machine, &file);
   change.is_data_only = is_data_only;
-  // The disk has nothing to do, unless another machine has changed the folder.
-  if (folder && folder->changes == folder->synced_changes && !change.is_shared) return 0;
-  return await(self, change, folder, begin_file_action(self, VT_AT_SYNC, &file), 0);
+  // The disk has nothing to do, unless another machine has changed the directory.
+  if (directory && directory->changes == directory->synced_changes && !change.is_shared) return 0;
+  return await(self, change, directory, begin_file_action(self, VT_AT_SYNC, &file), 0);
 }
 
 HANDLER(fsync, int descriptor) { return sync_file(self, descriptor, false); }
@@ -290,7 +290,7 @@ void vt_finish_sync(vt_machine *machine, uint64_t number, int error) {
   while (*link && (*link)->number != number) link = &(*link)->next;
   if (!*link) return;
   if (error && (*link)->may_fail) (*link)->event.res = -error;
-  if (!error && (*link)->folder) (*link)->folder->synced_changes = (*link)->changes;
+  if (!error && (*link)->directory) (*link)->directory->synced_changes = (*link)->changes;
   (*link)->finish(*link);
   remove_sync(link);
   machine->changes++;

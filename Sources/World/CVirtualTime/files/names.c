@@ -7,27 +7,27 @@
 #include <sys/time.h>
 #include <utime.h>
 
-int descriptor_prefix(const char *name, int *folder) {
+int descriptor_prefix(const char *name, int *directory) {
   int length = 0;
   // Of the links in `/proc` that lead to open files, only one at the beginning is followed. Programs shorten long paths with it.
-  if (!strncmp(name, "/proc/self/fd/", 14)) sscanf(name, "/proc/self/fd/%9d%n", folder, &length);
-  if (!strncmp(name, "/dev/fd/", 8)) sscanf(name, "/dev/fd/%9d%n", folder, &length);
+  if (!strncmp(name, "/proc/self/fd/", 14)) sscanf(name, "/proc/self/fd/%9d%n", directory, &length);
+  if (!strncmp(name, "/dev/fd/", 8)) sscanf(name, "/dev/fd/%9d%n", directory, &length);
   if (!strncmp(name, "/proc/self/cwd/", 15)) {
-    *folder = AT_FDCWD;
+    *directory = AT_FDCWD;
     length = 14;
   }
   return length;
 }
 
-int find_file(const thread *self, int folder, const char *name, bool follows_links, struct stat *status) {
+int find_file(const thread *self, int directory, const char *name, bool follows_links, struct stat *status) {
   char link[48], path[2 * PATH_MAX + 2];
-  int length = descriptor_prefix(name, &folder);
+  int length = descriptor_prefix(name, &directory);
   *path = 0;
   if (length || *name != '/') {
-    snprintf(link, sizeof link, folder == AT_FDCWD ? "/proc/%d/cwd" : "/proc/%d/fd/%d", self->tid, folder);
+    snprintf(link, sizeof link, directory == AT_FDCWD ? "/proc/%d/cwd" : "/proc/%d/fd/%d", self->tid, directory);
     if (stat(link, status)) return -errno;
     if (!name[length]) return open(link, O_PATH | O_CLOEXEC);
-    // The name of a deleted folder may belong to another one now.
+    // The name of a deleted directory may belong to another one now.
     ssize_t size = status->st_nlink ? readlink(link, path, PATH_MAX) : -1;
     if (size < 0) return -ENOENT;
     strcpy(path + size, "/");
@@ -45,32 +45,32 @@ int find_file(const thread *self, int folder, const char *name, bool follows_lin
 
 // MARK: Names
 
-/// How a call names a file. Without a path, it means the descriptor `folder`.
+/// How a call names a file. Without a path, it means the descriptor `directory`.
 typedef struct {
-  int folder;
+  int directory;
   pointer path;
   bool follows_links;
 } file_name;
 
 static file_name named(pointer path) { return (file_name){AT_FDCWD, path, false}; }
 static file_name followed(pointer path) { return (file_name){AT_FDCWD, path, true}; }
-static file_name named_in(int folder, pointer path) { return (file_name){folder, path, false}; }
-static file_name with_flags(int folder, pointer path, int flags) {
-  return (file_name){folder, path, !(flags & AT_SYMLINK_NOFOLLOW)};
+static file_name named_in(int directory, pointer path) { return (file_name){directory, path, false}; }
+static file_name with_flags(int directory, pointer path, int flags) {
+  return (file_name){directory, path, !(flags & AT_SYMLINK_NOFOLLOW)};
 }
 
 /// Returns a null pointer if there is no such file.
 static inode *look_up(thread *self, file_name file, struct stat *status) {
   char name[PATH_MAX] = "";
   if (file.path && read_path(self, file.path, name)) return NULL;
-  SCOPED_DESCRIPTOR found = find_file(self, file.folder, name, file.follows_links, status);
+  SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_links, status);
   return found < 0 ? NULL : find_inode(self->machine, status->st_dev, status->st_ino);
 }
 
-/// A name in a folder.
+/// A name in a directory.
 typedef struct {
   /// Null pointers if they do not exist.
-  inode *folder, *file;
+  inode *directory, *file;
   bool is_on_disk;
   /// The absolute path, and where its last part begins.
   char path[2 * PATH_MAX];
@@ -84,15 +84,15 @@ static void find_entry_at(thread *self, int start, char *path, entry *found) {
   char name[PATH_MAX];
   strcpy(name, path + length);
   path[length] = 0;
-  open_file folder = {0};
-  SCOPED_DESCRIPTOR copy = folder.copy = find_file(self, start, path, true, &folder.status);
+  open_file directory = {0};
+  SCOPED_DESCRIPTOR copy = directory.copy = find_file(self, start, path, true, &directory.status);
   *found = (entry){.name = ""};
   if (copy == -ELOOP || (copy < 0 && !strncmp(path, "/proc/", 6))) {
     note_approximation(self, "A loss of power may undo a change of a name whose path has a link of /proc in it, even after a sync.");
   }
   if (copy < 0) return;
-  found->folder = find_inode(self->machine, folder.status.st_dev, folder.status.st_ino);
-  found->is_on_disk = is_on_disk(self->machine, &folder);
+  found->directory = find_inode(self->machine, directory.status.st_dev, directory.status.st_ino);
+  found->is_on_disk = is_on_disk(self->machine, &directory);
   if (strcmp(path_of(copy, found->path), "/")) strcat(found->path, "/");
   found->name = strcpy(strchr(found->path, 0), name);
   struct stat status;
@@ -102,21 +102,21 @@ static void find_entry_at(thread *self, int start, char *path, entry *found) {
 static void find_entry(thread *self, file_name file, entry *found) {
   char path[PATH_MAX];
   if (read_path(self, file.path, path)) *path = 0;
-  find_entry_at(self, file.folder, path, found);
+  find_entry_at(self, file.directory, path, found);
 }
 
-static vt_name name_of(const entry *entry) { return (vt_name){entry->folder ? entry->folder->number : 0, entry->name}; }
+static vt_name name_of(const entry *entry) { return (vt_name){entry->directory ? entry->directory->number : 0, entry->name}; }
 
 static void touch_entry(vt_machine *machine, const entry *entry) {
   touch(machine, entry->file, CHANGED);
-  touch(machine, entry->folder, MODIFIED | CHANGED);
+  touch(machine, entry->directory, MODIFIED | CHANGED);
 }
 
 /// The entry has just been created.
 static void note_new_file(thread *self, const entry *new) {
   char target[PATH_MAX];
   struct stat status;
-  SCOPED_DESCRIPTOR file = new->folder ? find_file(self, AT_FDCWD, new->path, false, &status) : -1;
+  SCOPED_DESCRIPTOR file = new->directory ? find_file(self, AT_FDCWD, new->path, false, &status) : -1;
   if (file < 0) return;
   touch_entry(self->machine, new);
   touch(self->machine, find_inode(self->machine, status.st_dev, status.st_ino), ACCESSED | MODIFIED | CHANGED | BORN);
@@ -157,12 +157,12 @@ static int64_t remove_name(thread *self, file_name file) {
   int64_t result = (old.is_on_disk && old.file ? begin_action(self, VT_AT_REMOVE, old.path, NULL) : 0) ?: perform(self);
   if (result) return result;
   touch_entry(self->machine, &old);
-  if (old.is_on_disk) report_change(self->machine, old.folder->device, (vt_change){VT_REMOVED, .name = name_of(&old)});
+  if (old.is_on_disk) report_change(self->machine, old.directory->device, (vt_change){VT_REMOVED, .name = name_of(&old)});
   return 0;
 }
 
 static int64_t change_name(thread *self, file_name from, file_name to, bool exchanges) {
-  int64_t redirected = exchanges ? NATIVE : rename_bytecode(self, from.folder, from.path, to.folder, to.path);
+  int64_t redirected = exchanges ? NATIVE : rename_bytecode(self, from.directory, from.path, to.directory, to.path);
   if (redirected != NATIVE) return redirected;
   entry old, new;
   find_entry(self, from, &old);
@@ -173,7 +173,7 @@ static int64_t change_name(thread *self, file_name from, file_name to, bool exch
   touch_entry(self->machine, &old);
   touch_entry(self->machine, &new);
   vt_change change = {exchanges ? VT_EXCHANGED : VT_RENAMED, .name = name_of(&old), .other_name = name_of(&new)};
-  if (is_on_disk) report_change(self->machine, (old.folder ?: new.folder)->device, change);
+  if (is_on_disk) report_change(self->machine, (old.directory ?: new.directory)->device, change);
   return 0;
 }
 
@@ -229,35 +229,35 @@ static int64_t set_microseconds(thread *self, file_name file, pointer address) {
 }
 
 HANDLER(mkdir, pointer path) { return create(self, named(path)); }
-HANDLER(mkdirat, int folder, pointer path) { return create(self, named_in(folder, path)); }
+HANDLER(mkdirat, int directory, pointer path) { return create(self, named_in(directory, path)); }
 HANDLER(mknod, pointer path) { return create(self, named(path)); }
-HANDLER(mknodat, int folder, pointer path) { return create(self, named_in(folder, path)); }
+HANDLER(mknodat, int directory, pointer path) { return create(self, named_in(directory, path)); }
 HANDLER(symlink, pointer target, pointer path) { return create(self, named(path)); }
-HANDLER(symlinkat, pointer target, int folder, pointer path) { return create(self, named_in(folder, path)); }
+HANDLER(symlinkat, pointer target, int directory, pointer path) { return create(self, named_in(directory, path)); }
 
 HANDLER(unlink, pointer path) { return remove_name(self, named(path)); }
 HANDLER(rmdir, pointer path) { return remove_name(self, named(path)); }
-HANDLER(unlinkat, int folder, pointer path) { return remove_name(self, named_in(folder, path)); }
+HANDLER(unlinkat, int directory, pointer path) { return remove_name(self, named_in(directory, path)); }
 HANDLER(link, pointer old, pointer new) { return add_link(self, named(new)); }
-HANDLER(linkat, int old_folder, pointer old, int new_folder, pointer new) { return add_link(self, named_in(new_folder, new)); }
+HANDLER(linkat, int old_directory, pointer old, int new_directory, pointer new) { return add_link(self, named_in(new_directory, new)); }
 HANDLER(rename, pointer old, pointer new) { return change_name(self, named(old), named(new), false); }
 
-HANDLER(renameat, int old_folder, pointer old, int new_folder, pointer new) {
-  return change_name(self, named_in(old_folder, old), named_in(new_folder, new), false);
+HANDLER(renameat, int old_directory, pointer old, int new_directory, pointer new) {
+  return change_name(self, named_in(old_directory, old), named_in(new_directory, new), false);
 }
 
-HANDLER(renameat2, int old_folder, pointer old, int new_folder, pointer new, unsigned flags) {
-  return change_name(self, named_in(old_folder, old), named_in(new_folder, new), flags & RENAME_EXCHANGE);
+HANDLER(renameat2, int old_directory, pointer old, int new_directory, pointer new, unsigned flags) {
+  return change_name(self, named_in(old_directory, old), named_in(new_directory, new), flags & RENAME_EXCHANGE);
 }
 
 HANDLER(chmod, pointer path) { return change_attributes(self, followed(path)); }
 HANDLER(fchmod, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
-HANDLER(fchmodat, int folder, pointer path) { return change_attributes(self, with_flags(folder, path, 0)); }
+HANDLER(fchmodat, int directory, pointer path) { return change_attributes(self, with_flags(directory, path, 0)); }
 HANDLER(chown, pointer path) { return change_owner(self, followed(path)); }
 HANDLER(lchown, pointer path) { return change_owner(self, named(path)); }
 HANDLER(fchown, int descriptor) { return change_owner(self, named_in(descriptor, 0)); }
-HANDLER(fchownat, int folder, pointer path, int user, int group, int flags) {
-  return change_owner(self, with_flags(folder, path, flags));
+HANDLER(fchownat, int directory, pointer path, int user, int group, int flags) {
+  return change_owner(self, with_flags(directory, path, flags));
 }
 HANDLER(setxattr, pointer path) { return change_attributes(self, followed(path)); }
 HANDLER(lsetxattr, pointer path) { return change_attributes(self, named(path)); }
@@ -267,7 +267,7 @@ HANDLER(lremovexattr, pointer path) { return change_attributes(self, named(path)
 HANDLER(fremovexattr, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
 
 HANDLER(utimes, pointer path, pointer times) { return set_microseconds(self, followed(path), times); }
-HANDLER(futimesat, int folder, pointer path, pointer times) { return set_microseconds(self, with_flags(folder, path, 0), times); }
+HANDLER(futimesat, int directory, pointer path, pointer times) { return set_microseconds(self, with_flags(directory, path, 0), times); }
 
 HANDLER(utime, pointer path, pointer times) {
   struct utimbuf given;
@@ -275,15 +275,15 @@ HANDLER(utime, pointer path, pointer times) {
   return set_times(self, followed(path), (struct timespec[]){{given.actime, 0}, {given.modtime, 0}});
 }
 
-HANDLER(utimensat, int folder, pointer path, pointer times, int flags) {
+HANDLER(utimensat, int directory, pointer path, pointer times, int flags) {
   struct timespec given[2];
-  return set_times(self, with_flags(folder, path, flags), times && read_memory(self, times, given, sizeof given) ? given : NULL);
+  return set_times(self, with_flags(directory, path, flags), times && read_memory(self, times, given, sizeof given) ? given : NULL);
 }
 
 // MARK: Opening
 
 static int64_t perform_open(thread *self, file_name file, int flags, mode_t mode) {
-  return perform_as(self, SYS_openat, file.folder, file.path, (unsigned)flags, mode);
+  return perform_as(self, SYS_openat, file.directory, file.path, (unsigned)flags, mode);
 }
 
 /// Whether a pipe has a writer, or has had one since `reader` was opened.
@@ -361,15 +361,15 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   vt_machine *machine = self->machine;
   char name[PATH_MAX];
   int64_t error = read_path(self, file.path, name);
-  int64_t redirected = error ? NATIVE : open_bytecode(self, file.folder, name, flags, mode);
+  int64_t redirected = error ? NATIVE : open_bytecode(self, file.directory, name, flags, mode);
   if (redirected != NATIVE) return redirected;
   if (!error && is_library(machine, name)) {
-    return perform_on_file(self, SYS_openat, (uint64_t[6]){file.folder, file.path, (unsigned)flags, mode}, 1);
+    return perform_on_file(self, SYS_openat, (uint64_t[6]){file.directory, file.path, (unsigned)flags, mode}, 1);
   }
   if (error || flags & O_PATH || (!machine->is_container && is_installed(name))) return error ?: NATIVE;
   struct stat status;
   file.follows_links = !(flags & O_NOFOLLOW);
-  SCOPED_DESCRIPTOR found = find_file(self, file.folder, name, file.follows_links, &status);
+  SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_links, &status);
   if (found >= 0 && (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL)) return NATIVE;
   if (found >= 0 && S_ISFIFO(status.st_mode) && status.st_dev != machine->pipe_device) {
     if (is_real_pipe(machine, &status)) return -EACCES;
@@ -397,16 +397,16 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
 }
 
 HANDLER(open, pointer path, int flags, mode_t mode) { return open_file_for(self, named(path), flags, mode); }
-HANDLER(openat, int folder, pointer path, int flags, mode_t mode) {
-  return open_file_for(self, named_in(folder, path), flags, mode);
+HANDLER(openat, int directory, pointer path, int flags, mode_t mode) {
+  return open_file_for(self, named_in(directory, path), flags, mode);
 }
 HANDLER(creat, pointer path, mode_t mode) { return open_file_for(self, named(path), O_CREAT | O_WRONLY | O_TRUNC, mode); }
 
-HANDLER(openat2, int folder, pointer path, pointer how_at, size_t size) {
+HANDLER(openat2, int directory, pointer path, pointer how_at, size_t size) {
   struct open_how how;
   if (size < sizeof how || !read_memory(self, how_at, &how, sizeof how)) return size < sizeof how ? -EINVAL : -EFAULT;
   // The host would look for another file than the kernel.
   if (how.resolve & RESOLVE_IN_ROOT) return refuse(self, ENOSYS, "openat2 with RESOLVE_IN_ROOT");
-  return open_file_for(self, named_in(folder, path), (int)how.flags, (mode_t)how.mode);
+  return open_file_for(self, named_in(directory, path), (int)how.flags, (mode_t)how.mode);
 }
 #endif

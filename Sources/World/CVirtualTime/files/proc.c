@@ -182,7 +182,7 @@ static void describe_boot(const query *query, buffer *text) {
 
 // MARK: All files
 
-/// With `*` for the folder of any process or thread. A file with neither a text nor a function has its real content.
+/// With `*` for the directory of any process or thread. A file with neither a text nor a function has its real content.
 static const struct {
   const char *name, *text;
   void (*describe)(const query *, buffer *);

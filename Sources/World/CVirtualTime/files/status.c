@@ -55,7 +55,7 @@ static bool is_installed(const char *name) {
 }
 
 /// Whether programs see the real modification time of a regular file. Python and Java compare it with the time in their caches.
-static bool keeps_real_time(const thread *self, const inode *file, const struct stat *status, int folder, pointer path) {
+static bool keeps_real_time(const thread *self, const inode *file, const struct stat *status, int directory, pointer path) {
   const vt_machine *machine = self->machine;
   if (file->changes || !status->st_nlink || file->device == machine->proc_device) return false;
   if (has_device(&machine->overlay_devices, file->device)) return true;
@@ -66,15 +66,15 @@ static bool keeps_real_time(const thread *self, const inode *file, const struct 
   char name[PATH_MAX] = "", base[PATH_MAX] = "";
   if (path && read_path(self, path, name)) return false;
   if (*name != '/') {
-    SCOPED_DESCRIPTOR copy = copy_descriptor(self, folder);
+    SCOPED_DESCRIPTOR copy = copy_descriptor(self, directory);
     path_of(copy, base);
   }
   if (!machine->is_container && is_installed(*name == '/' ? name : base)) return true;
-  return is_compiled_source(self, folder, *name ? name : base);
+  return is_compiled_source(self, directory, *name ? name : base);
 }
 
 /// Returns the time at which the file was created.
-static struct timespec hide_machine(const thread *self, struct stat *status, int folder, pointer path) {
+static struct timespec hide_machine(const thread *self, struct stat *status, int directory, pointer path) {
   vt_machine *machine = self->machine;
   dev_t device = status->st_dev;
   inode *file = find_inode(machine, device, status->st_ino);
@@ -83,7 +83,7 @@ static struct timespec hide_machine(const thread *self, struct stat *status, int
   touch(machine, file, 0);
   struct timespec born = to_timespec(file->born);
   bool is_of_image = has_device(&machine->overlay_devices, device) && !file->changes;
-  if (S_ISREG(status->st_mode) && keeps_real_time(self, file, status, folder, path)) {
+  if (S_ISREG(status->st_mode) && keeps_real_time(self, file, status, directory, path)) {
     born = status->st_atim = status->st_ctim = status->st_mtim;
   } else {
     status->st_atim = to_timespec(file->accessed);
@@ -105,31 +105,31 @@ static struct timespec hide_machine(const thread *self, struct stat *status, int
   return born;
 }
 
-static int64_t describe_file(thread *self, int folder, pointer path, pointer to) {
+static int64_t describe_file(thread *self, int directory, pointer path, pointer to) {
   struct stat status;
   const call *call = &self->call;
   int64_t result = path ? perform_on_file(self, call->number, call->arguments, call->number == SYS_newfstatat) : perform(self);
   if (result || !read_memory(self, to, &status, sizeof status)) return result;
-  hide_machine(self, &status, folder, path);
+  hide_machine(self, &status, directory, path);
   return give(self, to, &status, sizeof status);
 }
 
 HANDLER(stat, pointer path, pointer to) { return describe_file(self, AT_FDCWD, path, to); }
 HANDLER(lstat, pointer path, pointer to) { return describe_file(self, AT_FDCWD, path, to); }
 HANDLER(fstat, int descriptor, pointer to) { return describe_file(self, descriptor, 0, to); }
-HANDLER(newfstatat, int folder, pointer path, pointer to) { return describe_file(self, folder, path, to); }
+HANDLER(newfstatat, int directory, pointer path, pointer to) { return describe_file(self, directory, path, to); }
 
 static struct statx_timestamp stamp(struct timespec time) {
   return (struct statx_timestamp){.tv_sec = time.tv_sec, .tv_nsec = (uint32_t)time.tv_nsec};
 }
 
-HANDLER(statx, int folder, pointer path, int flags, unsigned mask, pointer to) {
+HANDLER(statx, int directory, pointer path, int flags, unsigned mask, pointer to) {
   struct stat status;
   if ((flags & AT_STATX_SYNC_TYPE) == AT_STATX_SYNC_TYPE || mask & STATX__RESERVED) return -EINVAL;
-  const uint64_t arguments[6] = {folder, path, ARGUMENT_ROOM, flags & ~AT_STATX_SYNC_TYPE};
+  const uint64_t arguments[6] = {directory, path, ARGUMENT_ROOM, flags & ~AT_STATX_SYNC_TYPE};
   int64_t result = perform_on_file(self, SYS_newfstatat, arguments, 1);
   if (result || !read_memory(self, ARGUMENT_ROOM, &status, sizeof status)) return result;
-  struct timespec born = hide_machine(self, &status, folder, path);
+  struct timespec born = hide_machine(self, &status, directory, path);
   struct statx extended = {
     .stx_mask = STATX_BASIC_STATS | STATX_BTIME,
     .stx_blksize = (uint32_t)status.st_blksize,
@@ -178,13 +178,13 @@ HANDLER(fstatfs, int descriptor, pointer to) { return describe_file_system(self,
 // MARK: Links
 
 /// The links in `/proc` have the real numbers of pipes, sockets and namespaces.
-static int64_t read_link(thread *self, int folder, pointer path, pointer to, int room) {
+static int64_t read_link(thread *self, int directory, pointer path, pointer to, int room) {
   vt_machine *machine = self->machine;
   char name[PATH_MAX], text[ARGUMENT_ROOM_SIZE + 1] = "", kind[24];
   if (room <= 0 || read_path(self, path, name) || (*name == '/' && strncmp(name, "/proc/", 6) && strncmp(name, "/dev/", 5))) {
     return NATIVE;
   }
-  int64_t length = perform_as(self, SYS_readlinkat, folder, path, ARGUMENT_ROOM, ARGUMENT_ROOM_SIZE);
+  int64_t length = perform_as(self, SYS_readlinkat, directory, path, ARGUMENT_ROOM, ARGUMENT_ROOM_SIZE);
   if (length < 0 || !read_memory(self, ARGUMENT_ROOM, text, length)) return length;
   if (length == ARGUMENT_ROOM_SIZE) return perform(self);
   ino_t number;
@@ -198,10 +198,10 @@ static int64_t read_link(thread *self, int folder, pointer path, pointer to, int
 }
 
 HANDLER(readlink, pointer path, pointer to, int room) { return read_link(self, AT_FDCWD, path, to, room); }
-HANDLER(readlinkat, int folder, pointer path, pointer to, int room) { return read_link(self, folder, path, to, room); }
+HANDLER(readlinkat, int directory, pointer path, pointer to, int room) { return read_link(self, directory, path, to, room); }
 
-// MARK: Folders
-// A folder is listed in the order of its names, because the real order depends on the file system, and on how the folder was
+// MARK: Directorys
+// A directory is listed in the order of its names, because the real order depends on the file system, and on how the directory was
 // filled. The position of its descriptor is the number of the last name that was listed. It stays valid while files come and go.
 
 typedef struct {
@@ -242,17 +242,17 @@ void forget_listing(vt_machine *machine) {
 }
 
 HANDLER(getdents64, int descriptor, pointer to, unsigned room) {
-  SCOPED_FILE folder = borrow(self, descriptor);
-  if (folder.error || !S_ISDIR(folder.status.st_mode)) return NATIVE;
-  bool is_in_proc = folder.status.st_dev == machine->proc_device;
-  off_t position = lseek(folder.copy, 0, SEEK_CUR);
+  SCOPED_FILE directory = borrow(self, descriptor);
+  if (directory.error || !S_ISDIR(directory.status.st_mode)) return NATIVE;
+  bool is_in_proc = directory.status.st_dev == machine->proc_device;
+  off_t position = lseek(directory.copy, 0, SEEK_CUR);
   if (position < 0) return NATIVE;
   // A listing need not show what has changed since its beginning.
-  if (!position || machine->listing.folder != folder.inode) {
+  if (!position || machine->listing.directory != directory.inode) {
     forget_listing(machine);
-    machine->listing.folder = folder.inode;
+    machine->listing.directory = directory.inode;
     machine->listing.count =
-      scandirat64(folder.copy, ".", &machine->listing.entries, NULL, is_in_proc ? compare_in_proc : compare_names);
+      scandirat64(directory.copy, ".", &machine->listing.entries, NULL, is_in_proc ? compare_in_proc : compare_names);
   }
   struct dirent64 **entries = machine->listing.entries;
   int count = machine->listing.count;
@@ -266,12 +266,12 @@ HANDLER(getdents64, int descriptor, pointer to, unsigned room) {
     const struct dirent64 *entry = entries[next];
     struct dirent64 *record = memset(extend(&listed, entry->d_reclen), 0, entry->d_reclen);
     memcpy(record, entry, offsetof(struct dirent64, d_name) + strlen(entry->d_name));
-    record->d_ino = shown_inode(machine, folder.status.st_dev, entry->d_ino);
+    record->d_ino = shown_inode(machine, directory.status.st_dev, entry->d_ino);
     record->d_off = position = number_of(machine, entry->d_name);
   }
   int64_t result = !listed.count && next < count ? -EINVAL : give(self, to, listed.bytes, listed.count) ?: (int64_t)listed.count;
-  if (result > 0 && lseek(folder.copy, position, SEEK_SET) < 0) vt_fail("listing a folder");
-  if (is_own_device(machine, folder.status.st_dev)) note_access(machine, folder.inode);
+  if (result > 0 && lseek(directory.copy, position, SEEK_SET) < 0) vt_fail("listing a directory");
+  if (is_own_device(machine, directory.status.st_dev)) note_access(machine, directory.inode);
   return result;
 }
 #endif

@@ -1,7 +1,7 @@
 // Runs unmodified Linux programs on virtual time: their clocks, random numbers, threads and child processes follow from
 // the caller's time and seeds alone.
 //
-// A machine has two clocks, a working folder, and any number of programs. The host stops their threads at the system calls
+// A machine has two clocks, a working directory, and any number of programs. The host stops their threads at the system calls
 // that could tell them about time, chance or other threads (ptrace and seccomp), and answers or delays these calls. One
 // thread runs at a time, until it waits for something.
 //
@@ -87,7 +87,7 @@ void vt_wake_socket(vt_machine *machine, int socket);
 // MARK: Changes of the disk
 
 typedef enum {
-  /// A new file has got its first name. Its `folder` is 0 if it has none. The bytes are the target of a symbolic link.
+  /// A new file has got its first name. Its `directory` is 0 if it has none. The bytes are the target of a symbolic link.
   VT_CREATED,
   VT_LINKED, VT_REMOVED, VT_RENAMED, VT_EXCHANGED,
   VT_WRITTEN,
@@ -102,9 +102,9 @@ typedef enum {
   VT_SYNC_BEGUN,
 } vt_change_kind;
 
-/// A name in the folder with this inode.
+/// A name in the directory with this inode.
 typedef struct {
-  uint64_t folder;
+  uint64_t directory;
   const char *name;
 } vt_name;
 
@@ -140,7 +140,7 @@ typedef struct {
   vt_action action;
   /// Output has only the place after it, and a function only the one before it.
   bool is_after;
-  /// Relative to the working folder if the file is below it. The second path is the new one of a file that is renamed.
+  /// Relative to the working directory if the file is below it. The second path is the new one of a file that is renamed.
   const char *path, *other_path;
   /// Of output.
   const char *bytes;
@@ -218,12 +218,12 @@ void vt_release_held(vt_machine *machine);
 // MARK: Machines
 
 typedef enum {
-  VT_FOLDER, VT_FILE, VT_LINK, VT_MOUNT,
-  /// An empty folder that is not on the disk.
+  VT_DIRECTORY, VT_FILE, VT_LINK, VT_MOUNT,
+  /// An empty directory that is not on the disk.
   VT_TEMPORARY,
   /// The shared library for assertions. Programs find the entry at VT_LIBRARY_PATH as `/usr/lib/libvoidstar.so`.
   VT_LIBRARY,
-  /// A real folder of a container image. What programs change in it stays in memory.
+  /// A real directory of a container image. What programs change in it stays in memory.
   VT_OVERLAY,
   /// A volume that programs can change, and that other machines have too. It belongs to the disk.
   VT_SHARED,
@@ -257,8 +257,8 @@ typedef struct {
 } vt_tracker;
 
 typedef struct {
-  /// The working folder, as programs see it.
-  const char *folder;
+  /// The working directory, as programs see it.
+  const char *directory;
   /// The seconds of processor time that a thread may use without any system call, and the real seconds that it may wait in the
   /// kernel. Then the program is reported.
   int patience;
@@ -328,7 +328,7 @@ typedef enum {
   VT_APPROXIMATIONS,
   /// The system calls, in the notation of strace.
   VT_CALLS,
-  /// What programs have sent through the library for assertions, or written to a file `sdk.jsonl` in a temporary folder. These are
+  /// What programs have sent through the library for assertions, or written to a file `sdk.jsonl` in a temporary directory. These are
   /// lines without zero bytes, and the last one may be incomplete.
   VT_ASSERTIONS,
   VT_LIST_COUNT,
@@ -352,8 +352,8 @@ typedef struct {
   bool is_covered;
   /// Whether standard input is empty, and whether standard error goes to standard output.
   bool has_no_input, merges_output;
-  /// Only in a container: the working folder, the user and the group.
-  const char *folder;
+  /// Only in a container: the working directory, the user and the group.
+  const char *directory;
   uint32_t user, group;
 } vt_command;
 

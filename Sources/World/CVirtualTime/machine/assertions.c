@@ -60,7 +60,7 @@ bool write_library(const char *path) {
 }
 
 // MARK: The path of the library
-// It is in a real folder, to which no mount can add a file.
+// It is in a real directory, to which no mount can add a file.
 
 bool is_library(const vt_machine *machine, const char *path) {
   return machine->network && (!strcmp(path, "/usr/lib/libvoidstar.so") || !strcmp(path, "/lib/libvoidstar.so"));

@@ -1,5 +1,5 @@
 // The namespaces of an isolated machine. Its root is a new file system in memory, which disappears with the machine, and
-// in which real folders are mounted read-only.
+// in which real directories are mounted read-only.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -27,7 +27,7 @@ static void access_files_as(int user) {
 
 static bool mount_real(const char *source, const char *target, bool is_read_only) {
   struct stat status;
-  // The way to the source may lead through folders that only the host's user can enter.
+  // The way to the source may lead through directories that only the host's user can enter.
   access_files_as(0);
   bool exists = !stat(source, &status);
   access_files_as(USER);
@@ -47,7 +47,7 @@ static bool mount_overlay(const char *source, const char *target) {
   int lower = open(source, O_PATH | O_DIRECTORY);
   access_files_as(USER);
   if (lower < 0 || dup2(lower, 9) < 0 || mkdir(target, 0755) || mount("tmpfs", "proc", "tmpfs", 0, "size=4g")) return false;
-  // With `xino`, all files have one device, and folders keep their numbers when the kernel drops them from its cache.
+  // With `xino`, all files have one device, and directories keep their numbers when the kernel drops them from its cache.
   const char *options = "lowerdir=/proc/self/fd/9,upperdir=proc/upper,workdir=proc/work,userxattr,xino=on";
   if (mkdir("proc/upper", 0755) || mkdir("proc/work", 0755)) return false;
   // The overlay keeps the capabilities of this moment, and needs them for its own files.
@@ -61,7 +61,7 @@ static bool add_entry(const vt_entry *entry) {
   // `mount_volumes` does the rest.
   if (entry->is_volume) return !mkdir(entry->path, 0755);
   switch (entry->kind) {
-  case VT_FOLDER: return !mkdir(entry->path, 0755);
+  case VT_DIRECTORY: return !mkdir(entry->path, 0755);
   case VT_LINK: return !symlink(entry->content, entry->path);
   case VT_MOUNT: return mount_real(entry->content, entry->path, true);
   case VT_SHARED: return mount_real(entry->content, entry->path, false);
@@ -73,7 +73,7 @@ static bool add_entry(const vt_entry *entry) {
 }
 
 static const char *make_root(const vt_settings *settings) {
-  // The new root needs some folder to be mounted on. No entry comes from this one.
+  // The new root needs some directory to be mounted on. No entry comes from this one.
   if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) || mount("tmpfs", "/sys", "tmpfs", 0, "size=4g,mode=755")
       || chdir("/sys")) {
     return "mounts in user namespaces";
@@ -83,7 +83,7 @@ static const char *make_root(const vt_settings *settings) {
     const vt_entry *entry = &settings->entries[place];
     if (!add_entry(entry)) return entry->kind == VT_OVERLAY ? "overlayfs in user namespaces" : entry->path;
   }
-  if (!settings->is_container && chmod(settings->folder + 1, 0700)) return "protecting the working folder";
+  if (!settings->is_container && chmod(settings->directory + 1, 0700)) return "protecting the working directory";
   // Programs name their threads by writing there. It has to be read-only if the real one is.
   const int flags = MS_NOSUID | MS_NODEV | MS_NOEXEC;
   if (mount("proc", "proc", "proc", flags, NULL) && mount("proc", "proc", "proc", flags | MS_RDONLY, NULL)) {
@@ -125,7 +125,7 @@ static bool write_map(pid_t init, const char *name, const char *text) {
 
 bool map_users(pid_t init) {
   char users[48], groups[48];
-  // Root stays mapped for the init process, which mounts folders. This fails if the host is only the root of a namespace
+  // Root stays mapped for the init process, which mounts directories. This fails if the host is only the root of a namespace
   // with a single user. It is then an ordinary user of the real machine already.
   snprintf(users, sizeof users, "0 0 1\n%d %d 1", USER, VT_NOBODY);
   if (!geteuid() && write_map(init, "uid_map", users)) return write_map(init, "gid_map", users);

@@ -28,9 +28,9 @@ static bool halts_at(thread *self, vt_place place) {
 // MARK: System calls
 
 static void keep_path(thread *self, const char *path) {
-  size_t length = strlen(self->machine->folder);
+  size_t length = strlen(self->machine->directory);
   if (!path) path = "";
-  bool is_inside = !strncmp(path, self->machine->folder, length - 1) && (!path[length - 1] || path[length - 1] == '/');
+  bool is_inside = !strncmp(path, self->machine->directory, length - 1) && (!path[length - 1] || path[length - 1] == '/');
   if (is_inside) path = path[length - 1] ? path + length : ".";
   append(&self->place_paths, path, strlen(path) + 1);
 }

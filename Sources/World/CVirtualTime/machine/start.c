@@ -33,7 +33,7 @@ struct launch {
   /// The next program. Its pointers point into the arrays.
   vt_command command;
   char *pointers[4096];
-  char texts[1 << 18], folder[PATH_MAX];
+  char texts[1 << 18], directory[PATH_MAX];
 };
 
 /// A new program has the host's ends of its three pipes from this descriptor on, until it is loaded.
@@ -51,7 +51,7 @@ static _Noreturn void load(const vt_command *command) {
     dup2(ends[stream != 0], stream);
   }
   if (command->merges_output) dup2(1, 2);
-  if (command->folder && chdir(command->folder)) _exit(errno);
+  if (command->directory && chdir(command->directory)) _exit(errno);
   execve(command->arguments[0], command->arguments, command->environment);
   _exit(errno);
 }
@@ -135,7 +135,7 @@ static _Noreturn void be_init(const vt_settings *settings, struct launch *launch
   // A change of the user resets both.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   prctl(PR_SET_DUMPABLE, 1);
-  require(!chdir(settings->folder), launch, "entering the working folder");
+  require(!chdir(settings->directory), launch, "entering the working directory");
   // Some containers refuse this.
   launch->has_random_addresses = personality(ADDR_NO_RANDOMIZE) < 0;
   prctl(PR_SET_TSC, PR_TSC_SIGSEGV);
@@ -211,9 +211,9 @@ void vt_reboot(vt_machine *machine) {
   reset_addresses(machine);
 }
 
-static dev_t device_of(const vt_machine *machine, const char *folder) {
+static dev_t device_of(const vt_machine *machine, const char *directory) {
   struct stat status;
-  return fstatat(machine->root, folder, &status, 0) ? 0 : status.st_dev;
+  return fstatat(machine->root, directory, &status, 0) ? 0 : status.st_dev;
 }
 
 static void find_devices(vt_machine *machine, const vt_settings *settings) {
@@ -291,7 +291,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
   };
   machine->tracker = settings->tracker;
   bool has_room =
-    machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->folder, "%s/", settings->folder) > 0;
+    machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->directory, "%s/", settings->directory) > 0;
   if (!has_room) vt_fail("creating a machine");
   reset_addresses(machine);
   start_watching(machine);
@@ -359,7 +359,7 @@ void vt_destroy(vt_machine *machine) {
   for (size_t place = 0; place < COUNT(owned); place++) free_buffer(&owned[place]);
   for (int list = 0; list < VT_LIST_COUNT; list++) free_buffer(&machine->lists[list]);
   free(machine->scratch);
-  free(machine->folder);
+  free(machine->directory);
   free(machine);
 }
 
@@ -369,8 +369,8 @@ void vt_destroy(vt_machine *machine) {
 static bool share(struct launch *launch, const vt_command *command) {
   launch->task = START_PROGRAM;
   launch->command = *command;
-  if (command->folder && strlen(command->folder) >= sizeof launch->folder) return false;
-  if (command->folder) launch->command.folder = strcpy(launch->folder, command->folder);
+  if (command->directory && strlen(command->directory) >= sizeof launch->directory) return false;
+  if (command->directory) launch->command.directory = strcpy(launch->directory, command->directory);
   char *const **lists[] = {&launch->command.arguments, &launch->command.environment};
   size_t pointers = 0, length = 0;
   for (size_t list = 0; list < COUNT(lists); list++) {

@@ -53,16 +53,16 @@ static size_t measure_unnamed_files(vt_machine *machine, const process *process)
   char path[32];
   size_t size = 0;
   snprintf(path, sizeof path, "/proc/%d/fd", process->pid);
-  DIR *folder = opendir(path);
-  if (!folder) return 0;
-  for (struct dirent *entry; (entry = readdir(folder));) {
+  DIR *directory = opendir(path);
+  if (!directory) return 0;
+  for (struct dirent *entry; (entry = readdir(directory));) {
     struct stat status;
-    if (fstatat(dirfd(folder), entry->d_name, &status, 0) || status.st_nlink || is_own_device(machine, status.st_dev)) continue;
+    if (fstatat(dirfd(directory), entry->d_name, &status, 0) || status.st_nlink || is_own_device(machine, status.st_dev)) continue;
     inode *file = find_inode(machine, status.st_dev, status.st_ino);
     if (file->measured_tick != machine->watch->measured_tick) size += status.st_blocks * 512;
     file->measured_tick = machine->watch->measured_tick;
   }
-  closedir(folder);
+  closedir(directory);
   return size;
 }
 

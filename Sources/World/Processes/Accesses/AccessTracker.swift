@@ -59,7 +59,7 @@ final class AccessTracker {
     if candidates.contains(program) || program == name {
       for path in candidates.prefix(while: { $0 != program }) { track(VT_ACCESS_READ, path) }
     }
-    track(VT_ACCESS_EXECUTE, program.hasPrefix("/") ? program : "\(command.folder ?? workingDirectory)/\(program)")
+    track(VT_ACCESS_EXECUTE, program.hasPrefix("/") ? program : "\(command.directory ?? workingDirectory)/\(program)")
   }
 
   private func track(_ kind: vt_access, _ path: String, depth: Int = 0) {
@@ -102,7 +102,7 @@ final class AccessTracker {
       let isGenerated = image?.container == nil && parent == "/etc" && status != nil && status?.st_dev == rootDevice
       if !isGenerated, let host = hostPath(current) {
         log(host, isMounted: status != nil && !isSymlink && image?.container == nil, isAllowed: isAllowed)
-      } else if !isGenerated, status?.isFolder != true || current == workingDirectory || remaining.isEmpty {
+      } else if !isGenerated, status?.isDirectory != true || current == workingDirectory || remaining.isEmpty {
         isStable = false
       }
       guard status != nil, isAllowed else { return (nil, isStable) }

@@ -19,7 +19,7 @@ package struct HostFile {
 
   package var exists: Bool { status != nil }
   package var permissions: String { status.map { "\($0.st_mode) \($0.st_uid):\($0.st_gid)" } ?? Self.absent }
-  package var isDirectory: Bool { status?.isFolder == true }
+  package var isDirectory: Bool { status?.isDirectory == true }
   package var isSymlink: Bool { status.map { $0.st_mode & S_IFMT } == S_IFLNK }
 
   /// Changes with every modification, even one that restores the size and the modification time. It does not cover the

@@ -23,7 +23,7 @@ package struct ContainerImage: Hashable, Sendable {
   package let command: [String]
   package let environment: [String: String]
   package let user: String
-  package let folder: String
+  package let directory: String
   package let volumes: [String]
   /// `CMD` or `CMD-SHELL` with its words; empty if it has no health check.
   package let healthTest: [String]
@@ -31,7 +31,7 @@ package struct ContainerImage: Hashable, Sendable {
 
   /// Fetches and unpacks the image unless the cache has it.
   ///
-  /// - Parameter source: a reference, or the absolute path of an OCI folder, an archive or a root folder.
+  /// - Parameter source: a reference, or the absolute path of an OCI directory, an archive or a root directory.
   package static func at(_ source: String) throws(ProcessError) -> ContainerImage {
     try known.withLock { known in
       let result =
@@ -41,7 +41,7 @@ package struct ContainerImage: Hashable, Sendable {
     }.get()
   }
 
-  /// - Parameter place: its folder in the cache.
+  /// - Parameter place: its directory in the cache.
   init(in place: URL, record: String) throws {
     let settings = try Value(json: [UInt8](Data(contentsOf: place.appending(path: "config.json"))))["config"]
     func texts(_ key: String) -> [String] { settings?[key]?.list?.compactMap(\.text) ?? [] }
@@ -56,7 +56,7 @@ package struct ContainerImage: Hashable, Sendable {
     }
     environment = Dictionary(variables) { $1 }
     user = settings?["User"]?.text ?? ""
-    folder = "/" + (settings?["WorkingDir"]?.text ?? "").trimmingPrefix("/")
+    directory = "/" + (settings?["WorkingDir"]?.text ?? "").trimmingPrefix("/")
     volumes = settings?["Volumes"]?.map?.keys.sorted() ?? []
     stopSignal = settings?["StopSignal"]?.text ?? "SIGTERM"
     let original = try? Value(json: [UInt8](Data(contentsOf: place.appending(path: "original.json"))))

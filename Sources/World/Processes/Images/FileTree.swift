@@ -1,7 +1,7 @@
 import FaultlineSystem
 import Foundation
 
-/// A real folder that programs see as their root. Its links cannot be trusted, and never lead out of it.
+/// A real directory that programs see as their root. Its links cannot be trusted, and never lead out of it.
 package struct FileTree: Hashable, Sendable {
   let root: String
 
@@ -10,7 +10,9 @@ package struct FileTree: Hashable, Sendable {
   /// The absolute path without links, as programs see it. Its end need not exist. Returns nil for a loop of links or a zero byte.
   func resolve(_ path: String) -> String? {
     guard !path.utf8.contains(0) else { return nil }
-    var (done, left, links) = ([String](), path.pathParts[...], 0)
+    var done = [String]()
+    var left = path.pathParts[...]
+    var links = 0
     while let name = left.popFirst() {
       if name == ".." { _ = done.popLast() }
       guard name != ".", name != ".." else { continue }
@@ -50,7 +52,7 @@ package struct FileTree: Hashable, Sendable {
     return count < 0 ? nil : String(decoding: bytes[..<count], as: UTF8.self)
   }
 
-  /// In alphabetical order; empty if it is no folder.
+  /// In alphabetical order; empty if it is no directory.
   package static func names(in real: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: real)) ?? []).sorted()
   }
@@ -58,5 +60,5 @@ package struct FileTree: Hashable, Sendable {
 
 extension stat {
   var isFile: Bool { st_mode & S_IFMT == S_IFREG }
-  var isFolder: Bool { st_mode & S_IFMT == S_IFDIR }
+  var isDirectory: Bool { st_mode & S_IFMT == S_IFDIR }
 }

@@ -13,7 +13,7 @@ import Foundation
 package struct ImageCache {
   private enum Kind { case reference, engine, archive, layout, root }
 
-  package static var folder: String {
+  package static var directory: String {
     let variables = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
     let usual = variables["XDG_CACHE_HOME"] ?? (variables["HOME"] ?? NSHomeDirectory()) + "/.cache"
     return absolutePath(variables["FAULTLINE_CACHE"] ?? usual + "/faultline", in: "")
@@ -22,8 +22,8 @@ package struct ImageCache {
   private let source: String
   private let kind: Kind
   private let stamp: String
-  private let folder = Self.folder
-  private var work: String { folder + "/work" }
+  private let directory = Self.directory
+  private var work: String { directory + "/work" }
   private var manager: FileManager { .default }
 
   init(_ source: String) throws {
@@ -34,7 +34,7 @@ package struct ImageCache {
       (kind, stamp) = (local == nil ? .reference : .engine, source + (local ?? ""))
       return
     }
-    guard CommandWords.exists(path) else { throw ProcessError(description: "there is no such file or folder") }
+    guard CommandWords.exists(path) else { throw ProcessError(description: "there is no such file or directory") }
     kind = CommandWords.exists(path + "/oci-layout") ? .layout : CommandWords.exists(path + "/.") ? .root : .archive
     // skopeo would end the path at the colon, and open one that has not been authorized.
     guard kind == .root || !path.utf8.contains(UInt8(ascii: ":")) else {
@@ -51,7 +51,8 @@ package struct ImageCache {
   func load() throws -> ContainerImage {
     let name = String(
       String(source.unicodeScalars.map { $0 == "/" || !$0.isASCII ? "_" : Character($0) }).suffix(200))
-    let (record, stampFile) = ("\(folder)/sources/\(name)", "\(folder)/stamps/\(name)")
+    let record = "\(directory)/sources/\(name)"
+    let stampFile = "\(directory)/stamps/\(name)"
     func cached() -> ContainerImage? {
       guard (try? String(contentsOfFile: stampFile, encoding: .utf8)) == stamp else { return nil }
       let configuration = URL(fileURLWithPath: record).resolvingSymlinksInPath()
@@ -60,14 +61,14 @@ package struct ImageCache {
       return try? ContainerImage(in: configuration.deletingLastPathComponent(), record: record)
     }
     if let image = cached() { return image }
-    for part in ["verified", "sources", "stamps"] { try makeFolder("\(folder)/\(part)") }
-    let lock = open(folder, O_RDONLY | O_CLOEXEC)
+    for part in ["verified", "sources", "stamps"] { try makeDirectory("\(directory)/\(part)") }
+    let lock = open(directory, O_RDONLY | O_CLOEXEC)
     defer { close(lock) }
     flock(lock, LOCK_EX)
     if let image = cached() { return image }
     Self.remove(work)
     defer { Self.remove(work) }
-    try makeFolder(work)
+    try makeDirectory(work)
     if isatty(2) == 1 {
       FileHandle.standardError.write(Data("Unpacking the image \(quoted(source, limit: 200)), once.\n".utf8))
     }
@@ -76,7 +77,7 @@ package struct ImageCache {
     unlink(stampFile)
     _ = try tool("ln", "-sfn", "../verified/\(digest)/config.json", record)
     try stamp.write(toFile: stampFile, atomically: false, encoding: .utf8)
-    return try ContainerImage(in: URL(fileURLWithPath: "\(folder)/verified/\(digest)"), record: record)
+    return try ContainerImage(in: URL(fileURLWithPath: "\(directory)/verified/\(digest)"), record: record)
   }
 
   // MARK: Unpacking
@@ -91,7 +92,7 @@ package struct ImageCache {
       #"{"architecture":"amd64","os":"linux","rootfs":{"diff_ids":["sha256:\#(try hash("\(work)/layer"))"]}}"#
     try text.write(toFile: "\(work)/config.json", atomically: false, encoding: .utf8)
     return try store("\(work)/config.json") {
-      try makeFolder("\(work)/bundle/rootfs")
+      try makeDirectory("\(work)/bundle/rootfs")
       _ = try tool("tar", "-xpf", "\(work)/layer", "--no-same-owner", "-C", "\(work)/bundle/rootfs")
     }
   }
@@ -127,7 +128,7 @@ package struct ImageCache {
         throw ProcessError(
           description: "a layer has the path \(quoted(String(path))), which points outside of its root")
       }
-      try makeFolder("\(work)/bundle")
+      try makeDirectory("\(work)/bundle")
       try original.write(toFile: "\(work)/bundle/original.json", atomically: false, encoding: .utf8)
       _ = try tool(
         "umoci", "raw", "unpack", "--rootless", "--image", "\(work)/layout:image", "\(work)/bundle/rootfs")
@@ -172,23 +173,23 @@ package struct ImageCache {
 
   /// Returns the digest.
   ///
-  /// - Parameter unpack: makes `bundle/rootfs` in the working folder. That verifies the layers, so it is also called if the
+  /// - Parameter unpack: makes `bundle/rootfs` in the working directory. That verifies the layers, so it is also called if the
   ///   cache has the image: a configuration alone must not give access to another source's files.
   private func store(_ configuration: String, unpack: () throws -> Void) throws -> String {
     let digest = try hash(configuration)
     try unpack()
-    guard !CommandWords.exists("\(folder)/verified/\(digest)") else { return digest }
+    guard !CommandWords.exists("\(directory)/verified/\(digest)") else { return digest }
     // Programs have one real user, who needs the access that root has.
     _ = try tool("chmod", "-R", "u+rwX,a-s", "\(work)/bundle")
     if geteuid() == 0 { _ = try? tool("chown", "-hR", "\(VT_NOBODY):\(VT_NOBODY)", "\(work)/bundle/rootfs") }
     _ = try tool("install", "-m", "644", configuration, "\(work)/bundle/config.json")
-    try manager.moveItem(atPath: "\(work)/bundle", toPath: "\(folder)/verified/\(digest)")
+    try manager.moveItem(atPath: "\(work)/bundle", toPath: "\(directory)/verified/\(digest)")
     return digest
   }
 
   // MARK: Tools
 
-  private func makeFolder(_ path: String) throws { _ = try Self.run(["mkdir", "-p", "-m", "700", path]) }
+  private func makeDirectory(_ path: String) throws { _ = try Self.run(["mkdir", "-p", "-m", "700", path]) }
   private func hash(_ path: String) throws -> String {
     String(try tool("sh", "-c", #"sha256sum <"$0""#, path).prefix(64))
   }
@@ -198,7 +199,7 @@ package struct ImageCache {
     try Self.run(words, environment: ["TMPDIR": work, "XDG_DATA_HOME": work])
   }
 
-  /// A folder may lack the permission for that.
+  /// A directory may lack the permission for that.
   static func remove(_ path: String) { _ = try? run(["sh", "-c", #"chmod -R u+rwX "$0"; rm -rf "$0""#, path]) }
 
   private static func run(_ words: [String], environment: [String: String?] = [:]) throws -> String {
@@ -223,7 +224,7 @@ package struct ImageCache {
     var reason = (error as? ProcessError)?.description ?? error.localizedDescription
     let isFull = ["no space left", "quota exceeded", "wrote only"].contains(where: reason.lowercased().contains)
     if isFull || (error as? CocoaError)?.code == .fileWriteOutOfSpace {
-      reason = "the cache \(folder) is full; remove it, or set FAULTLINE_CACHE to another folder"
+      reason = "the cache \(directory) is full; remove it, or set FAULTLINE_CACHE to another directory"
     } else if !source.hasPrefix("/"), reason.hasPrefix("skopeo") {
       reason = "it is not in the cache, and \(reason)"
     }

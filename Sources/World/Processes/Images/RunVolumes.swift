@@ -46,7 +46,7 @@ package final class RunVolumes {
   /// everywhere, reuses no inode, and disappears however the run ends.
   package private(set) var store: VirtualMachine?
   private var shared: [String: SharedVolume] = [:]
-  private var folders = 0
+  private var directories = 0
 
   package init() {}
 
@@ -63,8 +63,8 @@ package final class RunVolumes {
   package func attach(to image: inout MachineImage, model: FileSystem?) throws -> [SharedVolume] {
     guard let files = image.container else { return [] }
     for (path, copies) in files.readOnlyCopies.sorted(by: { $0.key < $1.key }) {
-      let (folder, location) = try makeFolder()
-      folder.restore(copies)
+      let (directory, location) = try makeDirectory()
+      directory.restore(copies)
       image.volumePaths[path] = location + "/copy"
     }
     return try files.sharedCopies.sorted { $0.key < $1.key }.map { source, copies in
@@ -73,8 +73,8 @@ package final class RunVolumes {
       for (path, use) in files.volumes where use.source == source {
         image.volumePaths[path] = volume.location
       }
-      if !copies.isEmpty, FileTree.names(in: volume.disk.folder.path).isEmpty {
-        volume.disk.folder.restore(copies)
+      if !copies.isEmpty, FileTree.names(in: volume.disk.directory.path).isEmpty {
+        volume.disk.directory.restore(copies)
         volume.disk.makeDurable()
       }
       return volume
@@ -82,18 +82,18 @@ package final class RunVolumes {
   }
 
   private func makeVolume(_ source: String, model: FileSystem?) throws -> SharedVolume {
-    let (folder, location) = try makeFolder()
-    return SharedVolume(source, HostedDisk(folder, model: model), at: location)
+    let (directory, location) = try makeDirectory()
+    return SharedVolume(source, HostedDisk(directory, model: model), at: location)
   }
 
-  private func makeFolder() throws -> (folder: NodeFolder, location: String) {
+  private func makeDirectory() throws -> (directory: NodeDirectory, location: String) {
     let store = try store ?? VirtualMachine.withoutPeers()
     self.store = store
-    folders += 1
-    let location = "\(MachineImage.workingFolder)/\(folders)"
+    directories += 1
+    let location = "\(MachineImage.workingDirectory)/\(directories)"
     let path = store.root + location
     guard mkdir(path, 0o755) == 0, chmod(path, 0o755) == 0 else { vt_fail("creating a volume") }
     if geteuid() == 0 { chown(path, uid_t(VT_NOBODY), gid_t(VT_NOBODY)) }
-    return (NodeFolder(path: path), location)
+    return (NodeDirectory(path: path), location)
   }
 }

@@ -184,7 +184,8 @@ extension Simulation {
   private mutating func begin(_ step: ActionStep.Kind, on host: NodeID, for subject: NodeID, by fault: ActiveFault)
     -> String?
   {
-    let (index, isAbsent) = (host.index, absent.contains(host))
+    let index = host.index
+    let isAbsent = absent.contains(host)
     let unavailable = isAbsent ? "it is absent" : isUp(index) ? nil : "it is down"
     switch step {
     case .wait(let time):

@@ -139,7 +139,8 @@ package struct ActiveFault: Hashable, Sendable {
 
   /// Cuts or holds a link, if an active fault does so.
   func cut(_ link: inout Link) {
-    (link.isCut, link.isHeld) = (false, false)
+    link.isCut = false
+    link.isHeld = false
     for each in active {
       guard let cut = each.action.fault.cut, each.acts(from: link.from, to: link.to) else { continue }
       if cut == .held { link.isHeld = true } else { link.isCut = true }

@@ -77,7 +77,8 @@ package struct Hosts: Equatable, Sendable {
   ) {
     self.nodes = nodes
     self.clients = clients
-    (self.services, self.companions) = (services + companions, companions)
+    self.services = services + companions
+    self.companions = companions
     self.program = program
     self.variants = variants
     self.groups = groups

@@ -27,7 +27,8 @@ package struct LinkPattern: Hashable, Sendable {
   func matches(from: NodeID, to: NodeID) -> Bool {
     guard from != to else { return false }
     if let spared, spared[from.index], spared[to.index] { return false }
-    let (left, right) = (marks[from.index], marks[to.index])
+    let left = marks[from.index]
+    let right = marks[to.index]
     switch rule {
     case .apart: return left >= 0 && right >= 0 && left != right
     case .directed: return left & 1 != 0 && right & 2 != 0

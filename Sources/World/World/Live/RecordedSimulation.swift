@@ -118,7 +118,8 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
 
   /// - Returns: the span to which the input belongs.
   private mutating func begin(_ input: Input<P>, of index: Int) -> TraceContext? {
-    let (process, incarnation) = (Int32(index), simulation.processes[index].incarnation)
+    let process = Int32(index)
+    let incarnation = simulation.processes[index].incarnation
     switch input {
     case .message(let message, let from): return receive(message, from: from, by: index)
     case .started: begin(.start(process, incarnation: incarnation))

@@ -30,8 +30,10 @@ extension Simulation {
   /// Decides about bytes that enter a link now, and credits the faults that affect them as it would for one message.
   package mutating func passage(of size: Int, from: NodeID, to: NodeID) -> Passage {
     let number = links.find(from: from, to: to) ?? addLink(from: from, to: to)
-    let (link, ordinal) = (links.links[number], links.links[number].nextOrdinal(0))
-    let (profile, key) = (link.profile, Entities(UInt64(from.rawValue), UInt64(to.rawValue)))
+    let link = links.links[number]
+    let ordinal = links.links[number].nextOrdinal(0)
+    let profile = link.profile
+    let key = Entities(UInt64(from.rawValue), UInt64(to.rawValue))
     if link.isChanged { faults.creditChanges(from: from, to: to, kind: 0, plan.network) }
     if link.isCut || link.isHeld {
       if isUp(to.index) { faults.credit(link.isCut ? .messagesCut : .messagesHeld, from: from, to: to) }
@@ -49,7 +51,8 @@ extension Simulation {
   package mutating func connectionSetup(from: NodeID, to: NodeID) -> Nanoseconds? {
     let number = links.find(from: from, to: to) ?? addLink(from: from, to: to)
     links.links[number].connectAttempts &+= 1
-    let (profile, ordinal) = (links.links[number].profile, UInt64(links.links[number].connectAttempts))
+    let profile = links.links[number].profile
+    let ordinal = UInt64(links.links[number].connectAttempts)
     let key = Entities(UInt64(from.rawValue), UInt64(to.rawValue))
     guard !choices.choose(.connectionFailure, key, ordinal, chance: profile.setupFailure) else {
       counts.connections.failed += 1

@@ -61,7 +61,8 @@ package struct MetricRegistry: Sendable {
     digest.fold(UInt64(key.metric.rawValue) | UInt64(key.peer?.rawValue ?? 0) << 8, UInt64((process ?? -1) + 1))
     if let label = key.first { digest.fold(bytes: UnsafeRawBufferPointer(label.bytes)) }
     if let label = key.second { digest.fold(bytes: UnsafeRawBufferPointer(label.bytes)) }
-    let (hash, family) = (digest.words.low, Int(key.metric.rawValue))
+    let hash = digest.words.low
+    let family = Int(key.metric.rawValue)
     if let known = places.place(of: hash) { return places[known] }
     if let overflow = families[family].overflow { return overflow }
     if families[family].count < limit {

@@ -37,7 +37,8 @@ extension Simulation {
 
   private func gauges(of index: Int, at time: Instant) -> Gauges {
     var gauges = Gauges()
-    let (state, status) = (processes[index].state, processes[index].status)
+    let state = processes[index].state
+    let status = processes[index].status
     gauges.set(.processUp, to: state == .down ? 0 : 1)
     gauges.set(.processPaused, to: state == .paused ? 1 : 0)
     gauges.set(.processRestarts, to: processes[index].restarts)

@@ -47,7 +47,7 @@ package struct PowerLoss: HostFault {
         Key(
           "keeps", \.survival, format,
           "Beside `power`: what real programs keep of their unsynced changes. It is `nothing`, `everything`, or a number that stands for one of the states between."
-        ).otherwise("drawn by the seed").page("crashes.md")
+        ).otherwise("drawn by the seed").page("how-to/crashes.md")
       ]
   }
 

@@ -49,7 +49,7 @@ package struct Partition: Fault {
       Key(
         key, \.shape, .shape(context),
         "Links are cut: `halves`, `bridge`, `ring`, `zones`, `racks`, or a map with `isolate`, `groups`, `ring`, or `from` and `to`."
-      ).page("scenarios.md#partitions"),
+      ).page("reference/scenarios.md#partitions"),
       Key(
         "hold", \.holds, .flag,
         "With `partition`: messages that are sent over a cut link, or are in flight on it, are not lost. They arrive after the partition heals."
@@ -230,7 +230,8 @@ extension Format<PartitionShape> {
       return .circle(order)
     default:
       let side = Format<Selector>.selector(context, hasOtherSide: true)
-      let (from, to) = (try side.read(inner), try side.read(fields.required("to")))
+      let from = try side.read(inner)
+      let to = try side.read(fields.required("to"))
       try fields.checkSides(from, to)
       return .oneWay(from: from, to: to)
     }

@@ -11,7 +11,7 @@ package struct HoldThread: HostFault {
     onlyHosts(
       "The thread or goroutine of a real program that has reached the place in `when` stands still, and the others go on. A repeating fault chooses a place itself.",
       context
-    ).map { $0.page("crashes.md#faults-at-a-place") }
+    ).map { $0.page("how-to/crashes.md#faults-at-a-place") }
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {

@@ -68,7 +68,8 @@ extension Simulation {
     guard core.isEmpty, var progress = fault.rolling else { return }
     let host = progress.hosts[progress.done]
     if progress.isDown {
-      (progress.isDown, progress.incarnation) = (false, nil)
+      progress.isDown = false
+      progress.incarnation = nil
       changeFault(fault.number) { ($0.rolling, $0.hosts) = (progress, []) }
       update(host)
       // If another fault keeps the process down, `watchStart` continues.
